@@ -11,13 +11,13 @@
 //! All nodes are full nodes, which build, execute and journal blocks, and all checks of the
 //! simulator are on.
 
-use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use bitcraps_benches::cpu_time;
 use bitcraps_benches::networks::{
     DELTA, delays, final_blocks, final_blocks_checked_by_all, network, run_until, warm_up,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_sim::adversary;
 use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::extension::Extensions;
@@ -106,7 +106,7 @@ fn dice(nodes: u16) -> Vec<f64> {
     let start_ms = warm_up(&mut world);
     run_until(&mut world, start_ms + 5_000);
     let happenings = world.recorder.take_timeline().expect("it was kept").happenings;
-    let mut decided = BTreeMap::new();
+    let mut decided = SortedMap::new();
     let mut delays = Vec::new();
     for it in happenings {
         if it.kind == Kind::Finalized {

@@ -2,7 +2,6 @@
 //! Consensus orders headers and treats bodies as opaque; the chain executes bodies without knowing
 //! how they were ordered.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,6 +10,7 @@ use core::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::collections::SortedSet;
 use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::time::BlockTime;
 use crate::wire::{DecodeError, Hash, List, decode, encode, limits};
@@ -186,7 +186,7 @@ impl Closing {
     pub fn of_body(body: &[u8]) -> Option<Self> {
         let bytes = body.strip_prefix(&Self::MARK)?;
         let closing: Self = decode(bytes, limits::BODY_BYTES).ok()?;
-        let distinct: BTreeSet<&PeerId> = closing.validators.iter().collect();
+        let distinct: SortedSet<&PeerId> = closing.validators.iter().collect();
         let is_a_set = !distinct.is_empty() && distinct.len() == closing.validators.len();
         is_a_set.then_some(closing)
     }

@@ -6,7 +6,6 @@
 //! time). Batch verification can give a different result for crafted signatures, which would let
 //! honest nodes disagree about a block.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 #[cfg(feature = "simulation")]
 use alloc::sync::Arc;
@@ -23,6 +22,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha512};
 use zeroize::Zeroizing;
 
+use crate::collections::SortedMap;
 use crate::multiples::KnownKeys;
 use crate::wire::{ArmorError, DecodeError, Hash, armor, compare_keys, encode, read_armored};
 
@@ -280,7 +280,7 @@ impl<'a> VoteChecks<'a> {
 /// A cache of decompressed public keys, which saves about a tenth of a signature check. It holds at
 /// most 16,384 keys (about 5 MB), and never changes a verdict.
 #[derive(Debug, Default)]
-pub struct KeyCache(BTreeMap<PeerId, VerifyingKey>);
+pub struct KeyCache(SortedMap<PeerId, VerifyingKey>);
 
 impl KeyCache {
     const KEYS: usize = if cfg!(test) { 4 } else { 16_384 };
@@ -576,7 +576,7 @@ mod tests {
             EIGHT_TORSION.map(|it| (scalar, (EdwardsPoint::mul_base(&scalar) + it).compress().0))
         };
         let all = |scalar: u8| [Scalar::ZERO, scalar.into()].into_iter().flat_map(points);
-        let (mut accepted, mut only_plain) = (0, BTreeMap::new());
+        let (mut accepted, mut only_plain) = (0, SortedMap::new());
         for ((secret, key), (nonce, r)) in all(5).flat_map(|key| all(7).map(move |r| (key, r))) {
             let tables = KnownKeys::new(1);
             (0..crate::multiples::PLAIN_USES)

@@ -134,6 +134,7 @@
 //! * `session` encrypts a link. [`mesh`] broadcasts messages, and `mesh::direct` routes them to
 //!   one peer over several hops. [`chat`] carries messages between players.
 //! * [`keyring`] holds the keys that seal the messages of a private network.
+//! * [`collections`] has the ordered map and set that all modules use.
 //! * [`wire`] defines encodings and limits; [`identity`] defines keys, proofs of work and
 //!   signatures.
 //! * `hooks` lets a simulator alter a node. Without the feature `simulation`, each `flaw!(Name)` in
@@ -165,6 +166,7 @@
 //! block      hooks        link_map self_check session
 //! identity   link
 //! choices    multiples    outputs  rng  time  wire
+//! collections
 //! ```
 //!
 //! [`craps`] can therefore be reviewed without networking, and [`consensus`] without money: it
@@ -204,6 +206,7 @@ mod choices;
 #[cfg(any(test, feature = "cluster"))]
 #[doc(hidden)]
 pub mod cluster;
+pub mod collections;
 pub mod consensus;
 #[cfg(test)]
 mod cpu_time;

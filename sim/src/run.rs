@@ -1,12 +1,12 @@
 //! One run: a fault phase, then a recovery phase in which the healed network must make progress.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::time::Instant;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::simulation::Flaws;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
@@ -66,10 +66,10 @@ pub struct RunReport {
     /// Blocks, rolls, bets and votes of honest nodes.
     pub tally: Tally,
     /// Number of occurrences of each fault and rare state, by name.
-    pub counters: BTreeMap<String, u64>,
+    pub counters: SortedMap<String, u64>,
     /// Number of times that hostile nodes followed each strategy.
     #[serde(default)]
-    pub followed: BTreeMap<String, u64>,
+    pub followed: SortedMap<String, u64>,
     /// The recovery phase, if it was reached.
     pub liveness: Option<Liveness>,
     /// Changes of the validators.
@@ -335,8 +335,8 @@ fn not_started(
         views: None,
         gossip: Default::default(),
         tally: Tally::default(),
-        counters: BTreeMap::new(),
-        followed: BTreeMap::new(),
+        counters: SortedMap::new(),
+        followed: SortedMap::new(),
         liveness: None,
         changed: Vec::new(),
         timing: Timing::default(),

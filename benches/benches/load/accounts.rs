@@ -5,7 +5,6 @@
 //! accounts. That turn handles one block, and waits mostly for cache misses. A virtual machine
 //! whose host withholds CPU time charges some of that to the thread.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
@@ -13,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Address, PeerId};
 use serde_json::Value;
@@ -103,7 +103,7 @@ fn create_accounts(client: &mut Client<'_>, total: usize) -> Result<Vec<Address>
 
 /// Requests snapshots until stopped. Returns the fewest that any validator has completed.
 fn request_snapshots(sockets: &[PathBuf], stopped: &Receiver<()>) -> Result<usize> {
-    let mut heights = vec![BTreeSet::new(); sockets.len()];
+    let mut heights = vec![SortedSet::new(); sockets.len()];
     let mut is_running = true;
     loop {
         for (socket, heights) in sockets.iter().zip(&mut heights) {

@@ -1,12 +1,12 @@
 //! Counts of events by their reason.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use bitcraps_protocol::collections::SortedMap;
 use serde::Serialize;
 
 #[derive(Default, Serialize)]
-pub(crate) struct Counts(BTreeMap<String, u64>);
+pub(crate) struct Counts(SortedMap<String, u64>);
 
 impl Counts {
     pub(crate) fn add(&mut self, reason: &str) {

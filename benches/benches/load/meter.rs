@@ -1,11 +1,11 @@
 //! The CPU time that servers use during a phase, from Linux's `/proc`.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::ops::AddAssign;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::process;
 use crate::signature::{Checks, Sampler};
@@ -26,7 +26,7 @@ pub(crate) struct Usage {
     /// The CPU time of the average server, including threads that have exited.
     pub(crate) cpu: Duration,
     /// The same for its remaining threads, by name. Linux cuts names to 15 bytes.
-    pub(crate) threads: BTreeMap<String, Duration>,
+    pub(crate) threads: SortedMap<String, Duration>,
     pub(crate) generator: Duration,
     pub(crate) checks: Checks,
 }
@@ -36,7 +36,7 @@ struct Reading {
     pid: u32,
     total: Duration,
     /// By id and name.
-    threads: BTreeMap<(String, String), Duration>,
+    threads: SortedMap<(String, String), Duration>,
 }
 
 impl Meter {

@@ -1,6 +1,5 @@
 //! Command-line options.
 
-use std::collections::BTreeSet;
 use std::env;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -9,6 +8,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::mesh;
 use lexopt::Arg::{Long, Short, Value};
 use lexopt::{Parser, ValueExt as _};
@@ -120,7 +120,7 @@ impl Part {
 
 /// The settings of a run. [`HELP`] describes them.
 pub(crate) struct Options {
-    pub(crate) parts: BTreeSet<Part>,
+    pub(crate) parts: SortedSet<Part>,
     pub(crate) program: PathBuf,
     pub(crate) baseline: Option<PathBuf>,
     pub(crate) compare: bool,
@@ -145,7 +145,7 @@ impl Options {
         let benchmark = env::current_exe().context("cannot locate the benchmark")?;
         let ancestor = |levels| benchmark.ancestors().nth(levels).unwrap_or(&benchmark);
         let mut options = Self {
-            parts: BTreeSet::new(),
+            parts: SortedSet::new(),
             // Cargo builds benchmarks in `release/build/PACKAGE/HASH/out`, and programs in `release`.
             program: ancestor(5).join("bitcraps"),
             baseline: None,

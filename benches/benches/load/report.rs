@@ -1,9 +1,9 @@
 //! The figures of a run, their targets, and their text and JSON forms.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::process::ExitCode;
 
+use bitcraps_protocol::collections::SortedMap;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ use crate::overload;
 pub(crate) struct Report {
     #[serde(flatten)]
     overload: Option<overload::Report>,
-    parts: BTreeMap<&'static str, Section>,
+    parts: SortedMap<&'static str, Section>,
     missed_targets: Vec<String>,
     /// Targets whose figure is unavailable. They do not fail `--check`.
     unmeasured_targets: Vec<String>,

@@ -1,7 +1,6 @@
 //! The pages. Their nodes share the main thread; another thread serves their WebSockets, so that a
 //! frame's arrival time does not depend on how long other pages compute.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::Range;
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -10,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use bitcraps_api::{EventView, hex};
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::Time;
@@ -52,8 +52,8 @@ pub(crate) struct Crowd<'a> {
     began: Instant,
     pages: Vec<(Page, UnboundedSender<Bytes>)>,
     arrivals: Receiver<Arrival>,
-    answers: BTreeMap<usize, Value>,
-    sightings: BTreeMap<u64, Vec<Sighting>>,
+    answers: SortedMap<usize, Value>,
+    sightings: SortedMap<u64, Vec<Sighting>>,
     traffic: usize,
     tick_at: Instant,
     interrupt: &'a Interrupt,

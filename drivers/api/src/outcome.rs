@@ -2,10 +2,11 @@
 
 use alloc::string::{String, ToString as _};
 
-use alloc::collections::{BTreeMap, VecDeque, btree_map};
+use alloc::collections::VecDeque;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, TableId, TransactionId};
+use bitcraps_protocol::collections::{self, SortedMap};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{CommandError, Notice};
 
@@ -54,7 +55,7 @@ type Failure = (CommandError, Effect);
 
 #[derive(Debug)]
 struct BoundedMap<K, V> {
-    entries: BTreeMap<K, V>,
+    entries: SortedMap<K, V>,
     order: VecDeque<K>,
 }
 
@@ -168,7 +169,7 @@ impl Outcomes {
 }
 
 impl<K: Copy + Ord, V> BoundedMap<K, V> {
-    fn entry(&mut self, key: K) -> btree_map::Entry<'_, K, V> {
+    fn entry(&mut self, key: K) -> collections::Entry<'_, K, V> {
         if !self.entries.contains_key(&key) {
             if self.order.len() == CAPACITY
                 && let Some(oldest) = self.order.pop_front()
@@ -183,7 +184,7 @@ impl<K: Copy + Ord, V> BoundedMap<K, V> {
 
 impl<K, V> Default for BoundedMap<K, V> {
     fn default() -> Self {
-        Self { entries: BTreeMap::new(), order: VecDeque::new() }
+        Self { entries: SortedMap::new(), order: VecDeque::new() }
     }
 }
 

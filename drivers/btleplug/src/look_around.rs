@@ -1,9 +1,9 @@
 //! Finds nodes in range and tries the adapters, without running a node.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_api::BluetoothView;
+use bitcraps_protocol::collections::SortedMap;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -44,8 +44,8 @@ async fn survey(
 ) -> Report {
     let (commander, commands) = mpsc::channel(16);
     let (reporter, mut events) = mpsc::channel(256);
-    let mut near = BTreeMap::new();
-    let mut adapters = BTreeMap::new();
+    let mut near = SortedMap::new();
+    let mut adapters = SortedMap::new();
     let looking = async {
         while let Some(event) = events.recv().await {
             match event {

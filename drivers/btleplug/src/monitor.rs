@@ -1,9 +1,9 @@
 //! Collects the results of a radio's scans, advertisements and notifications, for display.
 
-use std::collections::BTreeMap;
 use std::mem;
 
 use bitcraps_api::{AdapterView, BluetoothView, NearbyNodeView};
+use bitcraps_protocol::collections::SortedMap;
 use tokio::sync::watch;
 
 use crate::radio::{Adapter, Command};
@@ -15,7 +15,7 @@ pub struct Monitor(watch::Sender<Activity>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
-    adapters: BTreeMap<Adapter, AdapterView>,
+    adapters: SortedMap<Adapter, AdapterView>,
     limitation: Option<String>,
     /// The copies that the report does not include yet.
     copies: u64,
@@ -119,7 +119,7 @@ fn set_problem(adapter: &Adapter, current: &mut Option<String>, new: Option<Stri
 
 /// Lists each node once, with its strongest signal, however many adapters it has or reaches.
 fn nearby(sightings: &[Near]) -> Vec<NearbyNodeView> {
-    let mut nodes = BTreeMap::new();
+    let mut nodes = SortedMap::new();
     for near in sightings {
         let best = nodes.entry((near.card.network, near.card.node)).or_insert(near);
         if near.rssi > best.rssi {

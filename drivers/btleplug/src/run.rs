@@ -1,7 +1,6 @@
 //! The thread that connects the host, the transport and a radio. It restarts a radio that fails or
 //! panics.
 
-use std::collections::BTreeMap;
 use std::panic::{self, AssertUnwindSafe};
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,6 +10,7 @@ use std::{io, thread};
 use bitcraps_api::BluetoothView;
 use bitcraps_host::api::RadioOffer;
 use bitcraps_host::{LinkInbound, LinkSink, Links};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{CloseReason, Endpoint, LinkKind};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -238,7 +238,7 @@ struct Driver<'a> {
     publish_at: Time,
     /// Whether an update of the report waits for `publish_at`.
     is_report_stale: bool,
-    inbounds: BTreeMap<Key, LinkInbound>,
+    inbounds: SortedMap<Key, LinkInbound>,
     requests: mpsc::UnboundedReceiver<Request>,
     /// Unbounded, since the node sends at most a window of frames for each link.
     requester: mpsc::UnboundedSender<Request>,
@@ -275,7 +275,7 @@ impl<'a> Driver<'a> {
             monitor: Monitor::default(),
             publish_at: Time::ZERO,
             is_report_stale: false,
-            inbounds: BTreeMap::new(),
+            inbounds: SortedMap::new(),
             requests,
             requester,
             dials,

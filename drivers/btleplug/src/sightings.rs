@@ -1,8 +1,8 @@
 //! Discovered devices, with their claimed identities and retry backoff.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::time::Time;
 
 use crate::greeting::{Beacon, Card};
@@ -41,7 +41,7 @@ pub struct Sighting {
 
 #[derive(Debug, Default)]
 pub(crate) struct Sightings {
-    seen: BTreeMap<Port, Sighting>,
+    seen: SortedMap<Port, Sighting>,
 }
 
 impl Sightings {

@@ -7,11 +7,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
 use syn::{Attribute, ItemStruct, Meta, UseTree, Visibility};
@@ -253,12 +253,12 @@ struct Tree {
     name: String,
     /// The module being visited.
     current: Vec<String>,
-    modules: BTreeSet<Vec<String>>,
+    modules: SortedSet<Vec<String>>,
     uses: Vec<Use>,
     /// The root's imports: the name or `*`, and the first segment of its path.
     exports: Vec<(String, String)>,
     /// The names that modules import, as paths, each with the first segment of its source.
-    imports: BTreeMap<Vec<String>, String>,
+    imports: SortedMap<Vec<String>, String>,
     structs: Vec<Struct>,
 }
 
@@ -319,8 +319,8 @@ impl Tree {
     /// that is not on a lower line, or an item that `parent` defines or re-exports.
     fn violations(&self, parent: &[&str], table: &str) -> Vec<String> {
         let children = self.modules.iter().filter_map(|module| below(module, parent)?.first());
-        let children: BTreeSet<&str> = children.map(String::as_str).collect();
-        let mut found = BTreeSet::new();
+        let children: SortedSet<&str> = children.map(String::as_str).collect();
+        let mut found = SortedSet::new();
         for name in table.split_whitespace().filter(|name| !children.contains(name)) {
             found.insert(format!("{name} is in the table, but is not a module"));
         }
@@ -351,8 +351,8 @@ impl Tree {
             }
             (user != used).then_some((user, used))
         });
-        let mut reaches: BTreeSet<_> = edges.collect();
-        let children: BTreeSet<_> = reaches.iter().map(|(user, _)| *user).collect();
+        let mut reaches: SortedSet<_> = edges.collect();
+        let children: SortedSet<_> = reaches.iter().map(|(user, _)| *user).collect();
         // Warshall's algorithm for the transitive closure.
         for &via in &children {
             for &user in &children {
@@ -382,7 +382,7 @@ impl Tree {
         let uses = self.uses.iter().filter(|Use { from, to, .. }| {
             below(to, module).is_some() && below(from, module).is_none()
         });
-        let users: BTreeSet<_> = uses.map(|path| path.from.join("::")).collect();
+        let users: SortedSet<_> = uses.map(|path| path.from.join("::")).collect();
         users.into_iter().collect()
     }
 

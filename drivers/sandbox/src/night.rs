@@ -4,13 +4,13 @@
 //! It also gives a host's commands: it starts once the visitor is seated, grants every rematch, and
 //! closes the table if the dice take too long. It never restarts, so it stores nothing.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::mem::take;
 use core::time::Duration;
 
 use bitcraps_protocol::chain::{Operation, SignedTransaction, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::Scene;
@@ -45,7 +45,7 @@ pub struct NightView {
     #[serde(skip)]
     pub plan: NightPlan,
     /// The players' buy-ins, once the table has closed.
-    pub closed: Option<BTreeMap<PeerId, u64>>,
+    pub closed: Option<SortedMap<PeerId, u64>>,
 }
 
 pub(crate) struct Night {
@@ -170,7 +170,7 @@ impl Night {
                     host.handle(now, sight, Input::Roll(fetch(world, table, round)))
                 }
                 // The sandbox keeps no history, so it shows no received chips.
-                Step::ReadLedgers(..) => host.handle(now, sight, Input::Ledgers(BTreeMap::new())),
+                Step::ReadLedgers(..) => host.handle(now, sight, Input::Ledgers(SortedMap::new())),
                 Step::Submit(operations) => self.task = Some(Task::Sign(operations)),
                 Step::BeginNight(_) => self.task = Some(Task::Open),
                 // The link has one place, which the visitor takes before the start.

@@ -2,12 +2,12 @@
 //! each vote before it sends it, so the trace needs no hook in the core. A coin share travels with
 //! a finalize vote, and is journaled only in the block that settles its roll.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_protocol::block::{Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Accusation, Body, Genesis, Operation};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Block, Certificate, Statement, ValidatorSet, Vote};
 use bitcraps_protocol::diagnostic::{CatchUpStep, Diagnostic};
 use bitcraps_protocol::event::Notice;
@@ -139,9 +139,9 @@ pub(crate) struct Trace {
     /// The validators' keys, in the order of their machines.
     peers: Vec<PeerId>,
     /// Each epoch has its own order of leaders.
-    epochs: BTreeMap<Epoch, ValidatorSet>,
-    views: BTreeMap<(Epoch, View), TracedView>,
-    changed: BTreeSet<(Epoch, View)>,
+    epochs: SortedMap<Epoch, ValidatorSet>,
+    views: SortedMap<(Epoch, View), TracedView>,
+    changed: SortedSet<(Epoch, View)>,
     /// The height of the latest final block whose body has been read.
     read: Height,
 }
@@ -156,8 +156,8 @@ impl Trace {
             network,
             peers,
             epochs,
-            views: BTreeMap::new(),
-            changed: BTreeSet::new(),
+            views: SortedMap::new(),
+            changed: SortedSet::new(),
             read: Height(0),
         }
     }

@@ -1,7 +1,6 @@
 //! Fetches a network's genesis from any of its nodes. The network id is the hash of the genesis, so
 //! the node need not be trusted.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
@@ -10,6 +9,7 @@ use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, endpoint_of, frame, unreachable};
 use bitcraps_host::sys::clock::Clock;
 use bitcraps_protocol::chain::{Genesis, GenesisError};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::{
     Action, CloseReason, Direction, Endpoint, Event, Fault, LinkId, LinkKind, Notice,
 };
@@ -108,7 +108,7 @@ pub async fn fetch_genesis_via(
     }
     reasons.sort();
     let mut reasons: Vec<String> = reasons.into_iter().map(|(_, reason)| reason).collect();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     reasons.retain(|reason| seen.insert(reason.clone()));
     Err(if reasons.is_empty() {
         FetchError::NoEndpoints
@@ -251,11 +251,10 @@ impl Fetcher {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use bitcraps_host::net::tcp::TcpConfig;
     use bitcraps_host::runtime::inbox::{Inbox, Input as HostInput, LinkUp, Taken};
     use bitcraps_host::{LinkSink, Links};
+    use bitcraps_protocol::collections::SortedMap;
     use bitcraps_protocol::event::Event;
     use bitcraps_protocol::testing::{GenesisBuilder, keypair};
     use bitcraps_protocol::wire::Hash;
@@ -288,7 +287,7 @@ mod tests {
         let identity = LocalIdentity::new(&keypair, ProofOfWork(0), network, 16);
         let mut mesh = Mesh::new(identity, Rng::new([4; 32]), Config::default());
         let clock = Clock::start();
-        let mut sinks: BTreeMap<LinkId, Box<dyn LinkSink>> = BTreeMap::new();
+        let mut sinks: SortedMap<LinkId, Box<dyn LinkSink>> = SortedMap::new();
         while let Taken::Inputs(inputs) = inbox.take(Duration::from_millis(50)) {
             for input in inputs {
                 let input = match input {

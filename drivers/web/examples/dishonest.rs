@@ -8,7 +8,6 @@
 //! transactions but forward none, and the first validator starts to serve the page too.
 #![allow(clippy::print_stdout, reason = "this is what it shows")]
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use bitcraps_host::runtime::inbox::{Inbox, Input, Taken};
 use bitcraps_host::sys::clock::{Clock, unix_ms};
 use bitcraps_host::{LinkSink, Links};
 use bitcraps_protocol::chain::{Operation, StateEntry, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{Action, Event, LinkId};
 use bitcraps_protocol::ledger::Account;
@@ -42,7 +42,7 @@ struct DishonestCluster {
     clock: Clock,
     net: Network,
     /// The nodes that serve the page, by index.
-    servers: BTreeMap<usize, Server>,
+    servers: SortedMap<usize, Server>,
     /// The nodes whose messages are held, so that they can be changed or dropped.
     dishonest: Vec<usize>,
     faults: Arc<Faults>,
@@ -51,7 +51,7 @@ struct DishonestCluster {
 struct Server {
     _web: Web,
     inbox: Inbox,
-    pages: BTreeMap<LinkId, Box<dyn LinkSink>>,
+    pages: SortedMap<LinkId, Box<dyn LinkSink>>,
 }
 
 #[derive(Default)]
@@ -91,7 +91,7 @@ impl DishonestCluster {
         let address = web.local_addr();
         let endpoint = PageEndpoint::Local(address.to_string()).to_endpoint();
         self.net.deliver(index, Event::Reachable { endpoint });
-        self.servers.insert(index, Server { _web: web, inbox, pages: BTreeMap::new() });
+        self.servers.insert(index, Server { _web: web, inbox, pages: SortedMap::new() });
         Ok(address)
     }
 
@@ -218,7 +218,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut cluster = DishonestCluster {
         clock,
         net,
-        servers: BTreeMap::new(),
+        servers: SortedMap::new(),
         dishonest,
         faults: faults.clone(),
     };

@@ -5,7 +5,7 @@
 //! Proofs of subscribed entries and of pushed receipts are served without network traffic.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell, RefMut};
@@ -17,6 +17,7 @@ use bitcraps_api::proofs::Prover;
 use bitcraps_api::{Cause, Effect, EventView, Outcome, Outcomes, RequestError, submission_answer};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::light::{Proven, Query, QueryError};
@@ -38,7 +39,7 @@ const CACHED_RECEIPTS: usize = Table::HISTORY + 8;
 const FAILED_RECEIPT_TTL: Duration = Duration::from_millis(500);
 
 /// State entries by key; `None` for a key that is proved absent.
-type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
+type Entries = SortedMap<StateKey, Option<Box<StateEntry>>>;
 
 /// A one-shot cell for the response to a request.
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
@@ -139,7 +140,7 @@ impl Bridge {
         for update in updates {
             match update {
                 (Query::Entry(key), Proven::Entry(header, entry)) => {
-                    let pushed = shared.pushed.get_or_insert_with(|| (*header, BTreeMap::new()));
+                    let pushed = shared.pushed.get_or_insert_with(|| (*header, SortedMap::new()));
                     pushed.0 = *header;
                     pushed.1.insert(key, entry);
                     shared.update_tip(&header);

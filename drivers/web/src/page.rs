@@ -2,7 +2,7 @@
 //! follows the chain as a light node while tasks serve the page's requests.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
@@ -18,6 +18,7 @@ use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{CauseCode, Code, EventView, RequestError, VerdictView, hex, phrase};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::chat::Room;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{
     Action, Direction, Endpoint, Event, Fault, LinkId, LinkKind, Notice,
 };
@@ -62,7 +63,7 @@ pub struct Page {
     now: Time,
     stage: Stage,
     /// The open links, each with its node once the handshake is done.
-    links: BTreeMap<LinkId, Option<PeerId>>,
+    links: SortedMap<LinkId, Option<PeerId>>,
     genesis: Rc<OnceCell<Genesis>>,
     /// The page's address. It is shared because requests can start before its proof of work is
     /// found.
@@ -81,7 +82,7 @@ pub struct Page {
     headers_due_at: Time,
     /// The latest header chain, if it arrived before then.
     unsaved_headers: Option<Bytes>,
-    requests: BTreeMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
+    requests: SortedMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
     submissions: Submissions,
     outputs: VecDeque<PageOutput>,
 }
@@ -111,7 +112,7 @@ impl Page {
             start,
             now,
             stage: Stage::Mining(0),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             genesis: Rc::new(genesis),
             address: Rc::new(Cell::new(address)),
             clock: None,
@@ -122,7 +123,7 @@ impl Page {
             watched: None,
             headers_due_at: now,
             unsaved_headers: None,
-            requests: BTreeMap::new(),
+            requests: SortedMap::new(),
             submissions: Submissions::default(),
             outputs: VecDeque::new(),
         };

@@ -1,6 +1,5 @@
 //! The table screen's data: a table with its players, the results of its rolls, and the validators.
 
-use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
@@ -8,6 +7,7 @@ use bitcraps_api::proofs::Prover as _;
 use bitcraps_api::{PlayerView, RequestError, TableView, reads, unhex};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Dice, Phase, Player, RollResult, Round, Table};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::light::{Proven, Query};
@@ -54,7 +54,7 @@ pub(crate) struct Roll {
     /// `None` if the house threw.
     shooter: Option<String>,
     own: RollResult,
-    results: BTreeMap<String, RollResult>,
+    results: SortedMap<String, RollResult>,
 }
 
 /// The parties behind a receipt.

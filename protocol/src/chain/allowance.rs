@@ -10,11 +10,11 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -58,7 +58,7 @@ const TRACKED: usize = 16 * 1024;
 /// The allowances after the finalized block.
 #[derive(Clone, Debug)]
 pub(super) struct Allowances {
-    accounts: BTreeMap<PeerId, Tracked>,
+    accounts: SortedMap<PeerId, Tracked>,
     shared: SharedAllowance,
 }
 
@@ -110,7 +110,7 @@ pub(super) enum Funding {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Bill {
     time: BlockTime,
-    own: BTreeMap<PeerId, u64>,
+    own: SortedMap<PeerId, u64>,
     shared: u64,
     payments: Vec<(PeerId, Payment)>,
 }
@@ -129,13 +129,13 @@ struct Changes<'a> {
     allowances: &'a Allowances,
     before: &'a State,
     time: BlockTime,
-    loaded: BTreeMap<PeerId, Tracked>,
+    loaded: SortedMap<PeerId, Tracked>,
 }
 
 impl Default for Allowances {
     fn default() -> Self {
         let shared = SharedAllowance { saved: SHARED_SAVED, since: BlockTime::default() };
-        Self { accounts: BTreeMap::new(), shared }
+        Self { accounts: SortedMap::new(), shared }
     }
 }
 
@@ -153,7 +153,7 @@ impl Allowances {
     /// Applies the bill of a final block that makes the changes `delta` to the state `before`.
     pub(super) fn pay(&mut self, bill: &Bill, before: &State, delta: &Delta) {
         let time = bill.time;
-        let mut changes = Changes { allowances: self, before, time, loaded: BTreeMap::new() };
+        let mut changes = Changes { allowances: self, before, time, loaded: SortedMap::new() };
         for (peer, bytes) in &bill.own {
             let payer = changes.of(*peer);
             payer.saved = payer.saved.saturating_sub_unsigned(*bytes);

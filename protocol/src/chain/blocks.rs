@@ -1,7 +1,6 @@
 //! The finalized state, and the tree of executed blocks above it that may still be finalized. Each
 //! of these is stored as a delta.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::iter::successors;
 
@@ -15,6 +14,7 @@ use super::state::State;
 use super::table_index::Timer;
 use super::transaction::TableId;
 use crate::block::{BlockHash, Height, View};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
@@ -35,10 +35,10 @@ pub(super) struct Blocks {
     state: State,
     tip: BlockHash,
     finalized: BlockInfo,
-    executed: BTreeMap<BlockHash, Executed>,
+    executed: SortedMap<BlockHash, Executed>,
     /// The wake-up times of tables that were asleep. Their shooter's deadline passed long before,
     /// so this node, as leader, grants the same time again. This is local policy, not a rule.
-    woken: BTreeMap<TableId, BlockTime>,
+    woken: SortedMap<TableId, BlockTime>,
 }
 
 /// An executed block's slot and outlook.
@@ -96,7 +96,7 @@ impl Blocks {
             outages,
             key: None,
         };
-        Self { state, tip, finalized, executed: BTreeMap::new(), woken: BTreeMap::new() }
+        Self { state, tip, finalized, executed: SortedMap::new(), woken: SortedMap::new() }
     }
 
     pub(super) const fn state(&self) -> &State {
@@ -250,7 +250,7 @@ impl Blocks {
         if self.executed.len() <= UNFINALIZED {
             return;
         }
-        let parents: BTreeSet<BlockHash> =
+        let parents: SortedSet<BlockHash> =
             self.executed.values().map(|block| block.parent).collect();
         let victim = self
             .executed

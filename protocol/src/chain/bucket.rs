@@ -112,10 +112,9 @@ impl Bucket {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeMap;
-
     use super::*;
     use crate::chain::TableId;
+    use crate::collections::SortedMap;
     use crate::rng::Rng;
 
     fn key(number: usize) -> StateKey {
@@ -148,9 +147,9 @@ mod tests {
     #[test]
     fn changes_give_the_nodes_of_the_plain_list() {
         let mut rng = Rng::new([1; 32]);
-        let (mut bucket, mut content) = (Bucket::default(), BTreeMap::new());
+        let (mut bucket, mut content) = (Bucket::default(), SortedMap::new());
         for _ in 0..500 {
-            let mut changes = BTreeMap::new();
+            let mut changes = SortedMap::new();
             for _ in 0..rng.below(4) {
                 let leaf = (rng.below(5) > 0).then(|| Hash(rng.bytes32()));
                 changes.insert(key(rng.below(24) as usize), leaf);

@@ -5,10 +5,11 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::{AuthenticationError, Body, Chain, Item, SignedTransaction, VerifiedTransaction};
+use crate::collections::SortedMap;
 use crate::identity::{KeyCache, NetworkId};
 use crate::wire::Hash;
 
@@ -21,7 +22,7 @@ pub(crate) type CheckId = Hash;
 /// The checks that are unfinished or held. Callers bound the number of held ones.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Checks {
-    entries: BTreeMap<CheckId, Check>,
+    entries: SortedMap<CheckId, Check>,
     /// The order in which checks are handed out. Ids that are no longer queued are skipped.
     queue: VecDeque<CheckId>,
     unfinished: usize,

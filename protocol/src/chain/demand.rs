@@ -1,7 +1,6 @@
 //! Block demand: whether there is anything to propose, and when that may change. In between, the
 //! network is idle, even with bets on the tables.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::admission::weight;
@@ -12,6 +11,7 @@ use super::mempool::{Readiness, SENDER_WEIGHT};
 use super::outages::Outages;
 use super::{Chain, Nonce, Rejection, SignedTransaction, TableId, VerifiedTransaction};
 use crate::block::{BlockHash, Height};
+use crate::collections::SortedSet;
 use crate::craps;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -38,9 +38,9 @@ const STALE_MS: u64 = 1000;
 pub(super) struct Search {
     parent: BlockHash,
     /// Senders that are not checked yet.
-    open: BTreeSet<PeerId>,
+    open: SortedSet<PeerId>,
     /// Senders to check again, and when.
-    later: BTreeSet<(BlockTime, PeerId)>,
+    later: SortedSet<(BlockTime, PeerId)>,
     /// When to check the tables again; `None` for never.
     tables_at: Option<BlockTime>,
     /// The end of the wait for attestations, while rolls wait.
@@ -180,7 +180,7 @@ impl Chain {
         });
         let is_in_grace =
             |id| self.grace_until(id, block, &outages).is_some_and(|until| time < until);
-        let redraws: BTreeSet<TableId> = block.below.redraws().collect();
+        let redraws: SortedSet<TableId> = block.below.redraws().collect();
         let may_roll = |id: &TableId| redraws.contains(id) || !is_in_grace(*id) && can_pay(*id);
         block.due().into_iter().filter(may_roll).collect()
     }

@@ -10,7 +10,7 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::snapshot::{Assembly, Part, PartId};
 use super::state::State;
 use crate::block::{BlockHash, Height};
+use crate::collections::{SortedMap, SortedSet};
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::Hash;
@@ -67,11 +68,11 @@ pub(crate) struct Download {
     /// The factor of `timeout`. It doubles when the last source times out: the path may be slow.
     backoff: u32,
     /// The neighbours with a state. Bounded by the number of links.
-    sources: BTreeMap<LinkId, Offer>,
+    sources: SortedMap<LinkId, Offer>,
     /// The neighbours that sent a bad part. Bounded by the number of links.
-    bad_sources: BTreeSet<LinkId>,
+    bad_sources: SortedSet<LinkId>,
     /// The latest response time of each source.
-    latencies: BTreeMap<LinkId, Duration>,
+    latencies: SortedMap<LinkId, Duration>,
     target: Option<Target>,
     trial: Option<Trial>,
     /// The most advanced download that was set aside. Otherwise a source could undo all progress
@@ -83,7 +84,7 @@ pub(crate) struct Download {
     trial_length: Duration,
     last_tried: Option<LinkId>,
     /// The sources that have sent a slice. Others may be too old to decode slice requests.
-    slicing: BTreeSet<LinkId>,
+    slicing: SortedSet<LinkId>,
     outputs: VecDeque<Output>,
 }
 
@@ -93,10 +94,10 @@ struct Target {
     offer: Offer,
     assembly: Assembly,
     /// Outstanding requests, by missing part.
-    asked: BTreeMap<PartId, Request>,
+    asked: SortedMap<PartId, Request>,
     /// The halves that each source has split off. It is asked for these first, the smallest first,
     /// so that it cannot fragment the work of the others.
-    halves: BTreeMap<LinkId, Vec<PartId>>,
+    halves: SortedMap<LinkId, Vec<PartId>>,
     /// The assembly's progress at the last review.
     reviewed: usize,
 }
@@ -146,16 +147,16 @@ impl Download {
         Self {
             timeout,
             backoff: 1,
-            sources: BTreeMap::new(),
-            bad_sources: BTreeSet::new(),
-            latencies: BTreeMap::new(),
+            sources: SortedMap::new(),
+            bad_sources: SortedSet::new(),
+            latencies: SortedMap::new(),
             target: None,
             trial: None,
             suspended: None,
             review_at: Time::ZERO,
             trial_length: timeout,
             last_tried: None,
-            slicing: BTreeSet::new(),
+            slicing: SortedSet::new(),
             outputs: VecDeque::new(),
         }
     }
@@ -176,7 +177,7 @@ impl Download {
             Input::Tick => {}
         }
         let late = self.requests().filter(|request| request.expires <= now);
-        let late: BTreeSet<LinkId> = late.map(|request| request.link).collect();
+        let late: SortedSet<LinkId> = late.map(|request| request.link).collect();
         for link in late {
             self.drop_source(link);
             if self.sources.is_empty() {
@@ -320,7 +321,7 @@ impl Download {
     fn suspend(&mut self, target: Target) {
         if self.resumable().is_none_or(|suspended| suspended.reviewed < target.reviewed) {
             self.suspended =
-                Some(Target { asked: BTreeMap::new(), halves: BTreeMap::new(), ..target });
+                Some(Target { asked: SortedMap::new(), halves: SortedMap::new(), ..target });
         }
     }
 
@@ -391,8 +392,8 @@ impl Target {
         Self {
             offer,
             assembly: Assembly::new(offer.root, DEPTH),
-            asked: BTreeMap::new(),
-            halves: BTreeMap::new(),
+            asked: SortedMap::new(),
+            halves: SortedMap::new(),
             reviewed: 0,
         }
     }
@@ -459,7 +460,7 @@ mod tests {
 
     #[derive(Debug, Default)]
     struct Outcome {
-        asked: BTreeMap<LinkId, u32>,
+        asked: SortedMap<LinkId, u32>,
         blamed: Vec<LinkId>,
         root: Option<Hash>,
     }
@@ -529,7 +530,7 @@ mod tests {
             let offer = Offer { block: Hash([link; 32]), ..offer(&state) };
             download.handle(Time::ZERO, Input::Offered { link: LinkId(link.into()), offer });
         }
-        let mut responses = BTreeSet::new();
+        let mut responses = SortedSet::new();
         let mut now = 0;
         loop {
             for output in drain(&mut download) {

@@ -1,13 +1,13 @@
 //! The ordered map that holds a state's entries. It is split into shards that clones share, so that
 //! a block copies only the shards that it changes while a snapshot holds an earlier state.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::RangeFrom;
 
 use super::state::{StateEntry, StateKey};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 
 /// Entries of a kind that every account can have are sharded by this many bits of its key.
@@ -18,7 +18,7 @@ const KINDS: usize = 8;
 const GROUP_SHARDS: usize = 128;
 
 /// Never empty.
-type Shard = BTreeMap<StateKey, Arc<StateEntry>>;
+type Shard = SortedMap<StateKey, Arc<StateEntry>>;
 type Group = [Option<Arc<Shard>>; GROUP_SHARDS];
 
 /// A radix tree of two levels above the shards, so that a lookup compares only the few keys of one.

@@ -2,7 +2,6 @@
 //! come first and settle their rolls, followed by DKG records, transactions, house rolls and the
 //! upkeep of tables. A rejected step changes nothing.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -27,6 +26,7 @@ use super::{
 use crate::beacon::generation::InclusionError;
 use crate::beacon::{CoinProof, DiceKey};
 use crate::block::{Commitments, Height, ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::craps::{
     self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement, Table, TableEvent,
 };
@@ -91,7 +91,7 @@ pub(super) struct Execution<'a> {
     pub(super) records: usize,
     pub(super) revival: Revival,
     pub(super) policy: Policy,
-    by_sender: BTreeMap<PeerId, usize>,
+    by_sender: SortedMap<PeerId, usize>,
     new_accounts: usize,
     pub(super) work: Work,
     usages: Vec<Usage>,
@@ -121,7 +121,7 @@ impl<'a> Execution<'a> {
             records: 0,
             revival: Revival::Refused,
             policy: Policy::default(),
-            by_sender: BTreeMap::new(),
+            by_sender: SortedMap::new(),
             new_accounts: 0,
             work: Work::default(),
             usages: Vec::new(),

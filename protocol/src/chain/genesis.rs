@@ -2,7 +2,6 @@
 //! hash is the network's id.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -15,6 +14,7 @@ use super::state::{Meta, State, StateEntry, StateKey};
 use crate::beacon::generation::{self, Generation, Member};
 use crate::beacon::{Dealt, DiceKey, DiceKeyError, DiceRelease, deal, threshold};
 use crate::block::{Commitments, Height, ValidatorIndex};
+use crate::collections::SortedSet;
 use crate::craps::Chips;
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::ledger::{self, Account};
@@ -334,7 +334,7 @@ impl Genesis {
         if self.validators.is_empty() {
             return Err(GenesisError::NoValidators);
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (index, card) in (0..).map(ValidatorIndex).zip(self.validators.iter()) {
             if !seen.insert(card.address.peer) {
                 return Err(GenesisError::SameValidator(index));
@@ -345,7 +345,7 @@ impl Genesis {
     }
 
     fn check_allocations(&self) -> Result<(), GenesisError> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (address, _) in self.allocations.iter() {
             if !seen.insert(address.peer) {
                 return Err(GenesisError::SameAccount(address.peer));

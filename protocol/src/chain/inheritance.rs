@@ -1,7 +1,6 @@
 //! The accounts that a successor network takes over from its predecessor's last final state
 //! (`docs/epochs.md`, N1, N2 and N6). Whether that state was final is the concern of `succession`.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
@@ -9,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Name, State, StateEntry, StateKey};
 use crate::block::{BlockHash, Header, Height};
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::identity::{NetworkId, PeerId};
 use crate::wire::encode;
@@ -40,7 +40,7 @@ pub struct Heir {
 impl Inheritance {
     /// Derives the inheritance from `state`, the state after the block with this `header`.
     pub fn of(header: &Header, state: &State) -> Self {
-        let mut balances: BTreeMap<PeerId, Chips> = BTreeMap::new();
+        let mut balances: SortedMap<PeerId, Chips> = SortedMap::new();
         for (key, entry) in state.entries_from(StateKey::Meta) {
             for (owner, chips) in owners(key, entry) {
                 if chips == Chips::ZERO {

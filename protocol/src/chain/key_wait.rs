@@ -1,13 +1,12 @@
 //! The wait before the first roll under a dice key that lacks attestations (`docs/epochs.md`, F6).
 //! This is not a validity rule. A block that a quorum finalizes is executed regardless.
 
-use alloc::collections::BTreeMap;
-
 use super::Chain;
 use super::execute::Execution;
 use super::rules::Features;
 use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::hooks::{self, LimitGroup, flaw};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -27,7 +26,7 @@ const MAX_FAILURES: u8 = 2;
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWait {
     /// Since when validators have been absent.
-    absences: BTreeMap<PeerId, BlockTime>,
+    absences: SortedMap<PeerId, BlockTime>,
     failures: Failures,
     /// Whether the wait always counts from the key, as if no absence were known.
     #[cfg(test)]
@@ -75,7 +74,7 @@ impl KeyWait {
 
 impl Chain {
     /// Sets since when validators have been absent.
-    pub(crate) fn set_absences(&mut self, absences: BTreeMap<PeerId, BlockTime>) {
+    pub(crate) fn set_absences(&mut self, absences: SortedMap<PeerId, BlockTime>) {
         self.key_wait.absences = absences;
     }
 

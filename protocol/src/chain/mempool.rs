@@ -8,7 +8,6 @@
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
@@ -19,6 +18,7 @@ use super::{
     VerifiedTransaction,
 };
 use crate::block::Height;
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::Chips;
 use crate::identity::PeerId;
 use crate::ledger::Account;
@@ -115,12 +115,12 @@ struct Load {
 /// The pending transactions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Mempool {
-    by_sender: BTreeMap<PeerId, Sender>,
-    by_id: BTreeMap<TransactionId, (PeerId, Nonce)>,
+    by_sender: SortedMap<PeerId, Sender>,
+    by_id: SortedMap<TransactionId, (PeerId, Nonce)>,
     /// Transaction ids by Merkle leaf, for reconstructing bodies from outlines.
-    by_leaf: BTreeMap<Hash, TransactionId>,
+    by_leaf: SortedMap<Hash, TransactionId>,
     /// The senders whose last transaction may be evicted.
-    evictable: BTreeSet<(Rank, PeerId)>,
+    evictable: SortedSet<(Rank, PeerId)>,
     load: Load,
     evictions: u64,
     /// The last relayed and the last pinned transaction that were re-announced.
@@ -132,7 +132,7 @@ struct Sender {
     claim: Claim,
     readiness: Readiness,
     /// Boxed, because most senders have one, and a map allocates room for eleven.
-    pending: BTreeMap<Nonce, Box<Pending>>,
+    pending: SortedMap<Nonce, Box<Pending>>,
     weight: u64,
 }
 
@@ -247,7 +247,7 @@ impl Mempool {
         self.by_sender.entry(claim.peer).or_insert_with(|| Sender {
             claim,
             readiness: Readiness::Ready,
-            pending: BTreeMap::new(),
+            pending: SortedMap::new(),
             weight: 0,
         });
         self.update(&claim.peer, |sender| {
@@ -345,7 +345,7 @@ impl Mempool {
 
     /// The senders that may have no valid transaction, each with its unpinned ones that arrived at
     /// or before the finalized height `until`.
-    pub(super) fn stuck(&self, until: Height) -> Vec<(PeerId, BTreeSet<TransactionId>)> {
+    pub(super) fn stuck(&self, until: Height) -> Vec<(PeerId, SortedSet<TransactionId>)> {
         let is_stuck = |sender: &&Sender| sender.readiness != Readiness::Ready;
         let senders = self.by_sender.values().filter(is_stuck).map(|sender| {
             let old = sender
@@ -354,7 +354,7 @@ impl Mempool {
                 .filter(|pending| !pending.is_pinned && pending.since <= until);
             (
                 sender.claim.peer,
-                old.map(|pending| pending.transaction.id()).collect::<BTreeSet<_>>(),
+                old.map(|pending| pending.transaction.id()).collect::<SortedSet<_>>(),
             )
         });
         senders.filter(|(_, old)| !old.is_empty()).collect()

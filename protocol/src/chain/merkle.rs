@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn the_root_covers_the_number_of_leaves() {
-        let roots: alloc::collections::BTreeSet<Hash> =
+        let roots: crate::collections::SortedSet<Hash> =
             (0..40).map(|size| root(&leaves(size))).collect();
         assert_eq!(roots.len(), 40);
     }

@@ -2,7 +2,6 @@
 //! collects the changes of the next block.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::TableId;
@@ -11,6 +10,7 @@ use super::state::{Meta, Name, State, StateEntry, StateKey, TableEntry};
 use super::tree::{TreeDelta, TreeView, bucket_of};
 use crate::beacon::generation::{Deal, Generation};
 use crate::block::ValidatorIndex;
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::identity::{Epoch, PeerId};
 use crate::ledger::Account;
@@ -19,7 +19,7 @@ use crate::wire::Hash;
 /// The state changes of one block: entries written or, where `None`, removed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Delta {
-    pub(super) entries: BTreeMap<StateKey, Option<StateEntry>>,
+    pub(super) entries: SortedMap<StateKey, Option<StateEntry>>,
     pub(super) tree: TreeDelta,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct Overlay<'a> {
 /// The changes of a block that is being executed.
 pub(super) struct Writes<'a> {
     below: Overlay<'a>,
-    entries: BTreeMap<StateKey, Option<StateEntry>>,
+    entries: SortedMap<StateKey, Option<StateEntry>>,
     /// Whether [`finish`](Self::finish) leaves the tree and the root to [`State::rehash`].
     pub(super) defers_hashing: bool,
 }
@@ -90,7 +90,7 @@ impl<'a> Overlay<'a> {
 
 impl<'a> Writes<'a> {
     pub(super) const fn new(below: Overlay<'a>) -> Self {
-        Self { below, entries: BTreeMap::new(), defers_hashing: false }
+        Self { below, entries: SortedMap::new(), defers_hashing: false }
     }
 
     pub(super) fn entry(&self, key: &StateKey) -> Option<&StateEntry> {
@@ -272,7 +272,7 @@ impl Delta {
 }
 
 fn tables_in(
-    entries: &BTreeMap<StateKey, Option<StateEntry>>,
+    entries: &SortedMap<StateKey, Option<StateEntry>>,
 ) -> impl Iterator<Item = (TableId, Option<&TableEntry>)> {
     entries.range(StateKey::Table(TableId(0))..).map_while(|(key, entry)| match key {
         StateKey::Table(id) => Some((*id, entry.as_ref().and_then(StateEntry::table))),

@@ -4,7 +4,6 @@
 //! dice key on chain, which also shows that it is online. Then the epoch ends; see `epochs`.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt;
 
@@ -18,6 +17,7 @@ use super::{Offence, Rejection};
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::beacon::threshold;
 use crate::block::{Height, ValidatorIndex};
+use crate::collections::{SortedMap, SortedSet};
 use crate::hooks::flaw;
 use crate::identity::{Epoch, PeerId};
 use crate::time::BlockTime;
@@ -53,7 +53,7 @@ pub struct Reconfiguration {
     /// The first version of the next epoch's dice key that no preparation has used.
     pub next_version: u32,
     /// Validators with a proven offence. The next change removes them.
-    pub marks: BTreeMap<PeerId, Offence>,
+    pub marks: SortedMap<PeerId, Offence>,
 }
 
 /// An approved change whose validators are generating their dice key.
@@ -77,7 +77,7 @@ pub struct Proposal {
     /// The proposed change.
     pub change: Change,
     /// The identities whose approvals count. Proposing is the proposer's approval.
-    pub approvals: BTreeSet<PeerId>,
+    pub approvals: SortedSet<PeerId>,
     /// When it was proposed.
     pub made: BlockTime,
 }
@@ -122,7 +122,7 @@ impl Change {
     ///
     /// If the change does not apply to the `present` validators. Cards are not verified.
     pub fn apply(&self, present: &[ValidatorCard]) -> Result<Vec<ValidatorCard>, ChangeError> {
-        let leaving: BTreeSet<PeerId> = self.leave.iter().copied().collect();
+        let leaving: SortedSet<PeerId> = self.leave.iter().copied().collect();
         let is_present = |peer: &PeerId| present.iter().any(|card| card.address.peer == *peer);
         if let Some(peer) = leaving.iter().find(|peer| !is_present(peer)) {
             return Err(ChangeError::NotThere(*peer));
@@ -134,7 +134,7 @@ impl Change {
             cards.extend(if leaves { joining.next() } else { Some(card) });
         }
         cards.extend(joining);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         if let Some(card) = cards.iter().find(|card| !seen.insert(card.address.peer)) {
             return Err(ChangeError::There(card.address.peer));
         }
@@ -316,7 +316,7 @@ impl Execution<'_> {
             if !select(proposer, proposal) {
                 continue;
             }
-            let cleared = Proposal { approvals: BTreeSet::new(), ..proposal.clone() };
+            let cleared = Proposal { approvals: SortedSet::new(), ..proposal.clone() };
             self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(cleared)));
         }
     }

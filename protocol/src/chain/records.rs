@@ -1,7 +1,6 @@
 //! Pending DKG records: at most one deal and one attestation per validator. The first is retained;
 //! a conflicting one is rejected and serves as evidence. A complaint outranks other attestations.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -13,6 +12,7 @@ use crate::beacon::generation::{
     Generation, InclusionError, Kind, RecordError, SignedRecord, Statement, VerifiedRecord,
 };
 use crate::block::ValidatorIndex;
+use crate::collections::SortedMap;
 use crate::hooks::flaw;
 use crate::identity::NetworkId;
 use crate::wire::Hash;
@@ -66,7 +66,7 @@ pub enum Offence {
 /// The pending records.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Records {
-    waiting: BTreeMap<(ValidatorIndex, Kind), (Hash, Arc<VerifiedRecord>)>,
+    waiting: SortedMap<(ValidatorIndex, Kind), (Hash, Arc<VerifiedRecord>)>,
 }
 
 impl Offence {

@@ -4,7 +4,6 @@
 //! their hashes, and `table_index` finds tables by their timers and players.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -21,6 +20,7 @@ use super::{TableId, rules};
 use crate::beacon::DiceKey;
 use crate::beacon::generation::{Deal, Generation};
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::consensus::Decided;
 use crate::craps::{Chips, Round, Table};
 use crate::hooks;
@@ -247,7 +247,7 @@ impl State {
     }
 
     /// Builds a state from these entries; `None` if their chips do not add up to the supply.
-    pub(super) fn from_entries(entries: BTreeMap<StateKey, StateEntry>) -> Option<Self> {
+    pub(super) fn from_entries(entries: SortedMap<StateKey, StateEntry>) -> Option<Self> {
         let Some(StateEntry::Meta(meta)) = entries.get(&StateKey::Meta) else { return None };
         let chips = meta.supply;
         if crate::ledger::total(entries.values().map(StateEntry::chips)) != Some(chips) {

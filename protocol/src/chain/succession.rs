@@ -5,7 +5,6 @@
 //! one; [`Succession::compare`] checks that against what a node has seen.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -15,6 +14,7 @@ use super::state::{State, StateEntry, StateKey};
 use super::tree::{Tree, TreeView};
 use super::{DiceSetup, Genesis, GenesisError, Inheritance, ValidatorCard};
 use crate::block::{Closing, Header, Milestone};
+use crate::collections::SortedMap;
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
 use crate::keyring::KeyId;
@@ -230,7 +230,7 @@ impl Succession {
         if root != self.header.commitments.state {
             return None;
         }
-        State::from_entries(self.entries.iter().cloned().collect::<BTreeMap<_, _>>())
+        State::from_entries(self.entries.iter().cloned().collect::<SortedMap<_, _>>())
     }
 }
 

@@ -3,12 +3,12 @@
 //! unfinalized blocks have changed.
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::TableId;
 use super::overlay::Overlay;
 use super::state::{StateKey, TableEntry};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
@@ -29,9 +29,9 @@ pub(super) struct TableIndex {
     /// In ascending order.
     open: Vec<TableId>,
     /// One set for each [`Timer`].
-    timers: [BTreeSet<(u64, TableId)>; 3],
+    timers: [SortedSet<(u64, TableId)>; 3],
     /// Every table's owner and the players who hold its seats.
-    users: BTreeSet<(PeerId, TableId)>,
+    users: SortedSet<(PeerId, TableId)>,
 }
 
 impl Timer {
@@ -95,7 +95,7 @@ impl<'a> Overlay<'a> {
 
     /// The tables at which `timer` is at least `from`, with its value, earliest first.
     pub(super) fn timers(&self, timer: Timer, from: u64) -> impl Iterator<Item = (u64, TableId)> {
-        let mut changed = BTreeSet::new();
+        let mut changed = SortedSet::new();
         for (id, entry) in self.changed_tables() {
             let at = entry.and_then(|entry| timer.of(entry)).filter(|at| *at >= from);
             changed.extend(at.map(|at| (at, id)));
@@ -112,8 +112,8 @@ impl<'a> Overlay<'a> {
     }
 
     /// The tables whose deadline is at `time` or before, and one with the next deadline after it.
-    pub(super) fn tables_by_deadline(&self, time: BlockTime) -> BTreeMap<TableId, &'a TableEntry> {
-        let mut tables = BTreeMap::new();
+    pub(super) fn tables_by_deadline(&self, time: BlockTime) -> SortedMap<TableId, &'a TableEntry> {
+        let mut tables = SortedMap::new();
         for (deadline, id) in self.timers(Timer::Deadline, 0) {
             tables.extend(self.table(id).map(|entry| (id, entry)));
             if deadline > time.0 {

@@ -3,7 +3,6 @@
 //! buckets leads to the root. So the root depends only on the content. A change recomputes only the
 //! paths above the entries that it touches.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -14,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::bucket::{Bucket, Change};
 use super::merkle::{self, Proof, join, seal};
 use super::state::StateKey;
+use crate::collections::SortedMap;
 use crate::wire::Hash;
 
 /// Levels between the root and the buckets.
@@ -104,7 +104,7 @@ impl Tree {
     /// power of two.
     pub(super) fn subtree(
         buckets: core::ops::Range<u16>,
-        leaves: &BTreeMap<StateKey, Hash>,
+        leaves: &SortedMap<StateKey, Hash>,
         siblings: &[Hash],
         node: u16,
     ) -> Hash {
@@ -167,7 +167,7 @@ impl fmt::Debug for Tree {
 
 impl TreeView<'_> {
     /// The delta of a block with these changes on top of this view, and the root after it.
-    pub(super) fn change(&self, changes: &BTreeMap<StateKey, Option<Hash>>) -> (TreeDelta, Hash) {
+    pub(super) fn change(&self, changes: &SortedMap<StateKey, Option<Hash>>) -> (TreeDelta, Hash) {
         self.change_buckets(
             changes.iter().map(|(key, leaf)| (bucket_of(key), (*key, *leaf))).collect(),
         )
@@ -240,7 +240,7 @@ mod tests {
     }
 
     /// Computes the root from the content alone.
-    fn root_of(content: &BTreeMap<StateKey, Hash>) -> Hash {
+    fn root_of(content: &SortedMap<StateKey, Hash>) -> Hash {
         let mut buckets = vec![Vec::new(); usize::from(BUCKETS)];
         for (key, leaf) in content {
             buckets[usize::from(bucket_of(key))].push(*leaf);
@@ -257,12 +257,12 @@ mod tests {
                 prop::collection::btree_map(0u32..40, prop::option::of(any::<u8>()), 0..20), 1..6),
             folded in 0usize..6,
         ) {
-            let mut content = BTreeMap::new();
+            let mut content = SortedMap::new();
             let mut base = Tree::empty();
             let mut deltas: Vec<TreeDelta> = Vec::new();
             for (height, block) in blocks.into_iter().enumerate() {
                 let changes = block.into_iter().map(|(number, value)| (key(number), value.map(leaf)));
-                let changes: BTreeMap<StateKey, Option<Hash>> = changes.collect();
+                let changes: SortedMap<StateKey, Option<Hash>> = changes.collect();
                 content.retain(|key, _| !changes.contains_key(key));
                 content.extend(changes.iter().filter_map(|(key, leaf)| Some((*key, (*leaf)?))));
                 let view = TreeView { base: &base, deltas: deltas.iter().rev().collect() };
@@ -274,7 +274,7 @@ mod tests {
                 }
             }
             let view = TreeView { base: &base, deltas: deltas.iter().rev().collect() };
-            prop_assert_eq!(view.change(&BTreeMap::new()).1, root_of(&content));
+            prop_assert_eq!(view.change(&SortedMap::new()).1, root_of(&content));
             for number in 0..40 {
                 let found = view.bucket(bucket_of(&key(number))).leaf(&key(number));
                 prop_assert_eq!(found, content.get(&key(number)).copied());

@@ -3,9 +3,10 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use super::{Room, Words};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
@@ -28,7 +29,7 @@ pub struct Line {
 /// At most [`LINES`] messages in each of at most [`ROOMS`] rooms.
 #[derive(Clone, Debug)]
 pub(super) struct History {
-    pub(super) rooms: BTreeMap<Room, RoomHistory>,
+    pub(super) rooms: SortedMap<Room, RoomHistory>,
     /// The total number of messages so far.
     said: u64,
 }
@@ -41,7 +42,7 @@ pub(super) struct RoomHistory {
 
 impl History {
     pub(super) const fn new() -> Self {
-        Self { rooms: BTreeMap::new(), said: 0 }
+        Self { rooms: SortedMap::new(), said: 0 }
     }
 
     pub(super) fn lines(&self, room: Room) -> impl Iterator<Item = &Line> {

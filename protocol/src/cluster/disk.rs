@@ -7,12 +7,12 @@
 //!
 //! A journal can be pruned at checkpoints, so that runs of hours need bounded memory.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use crate::block::Height;
+use crate::collections::{SortedMap, SortedSet};
 use crate::event::{Label, Position, Record, RecordKey};
 use crate::journal::Beginnings;
 
@@ -31,9 +31,9 @@ pub struct Disk {
     /// The number of records that pruning keeps at least, if the journal is pruned.
     kept: Option<usize>,
     /// The position at which each block was last appended. Tests may have edited the records since.
-    blocks: BTreeMap<Height, usize>,
+    blocks: SortedMap<Height, usize>,
     /// The positions of damaged records.
-    damaged: BTreeSet<usize>,
+    damaged: SortedSet<usize>,
 }
 
 /// A read error or a checksum mismatch. The node must stop.

@@ -1,8 +1,7 @@
 //! A queue of events on simulated time.
 
-use alloc::collections::BTreeMap;
-
 use super::Step;
+use crate::collections::SortedMap;
 use crate::time::Time;
 
 /// The queue of a cluster.
@@ -30,7 +29,7 @@ impl<T> Schedule for EventQueue<Step<T>> {
 #[derive(Clone, Debug)]
 pub struct EventQueue<T> {
     /// The pending events, by time and sequence number.
-    pub events: BTreeMap<(Time, u64), T>,
+    pub events: SortedMap<(Time, u64), T>,
     sequence: u64,
 }
 
@@ -59,6 +58,6 @@ impl<T> EventQueue<T> {
 
 impl<T> Default for EventQueue<T> {
     fn default() -> Self {
-        Self { events: BTreeMap::new(), sequence: 0 }
+        Self { events: SortedMap::new(), sequence: 0 }
     }
 }

@@ -1,13 +1,12 @@
 //! This validator's past votes, as far as they restrict later ones. The rules S1 to S3
 //! (`docs/consensus.md`) are checked here and nowhere else.
 
-use alloc::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::branches::is_jump;
 use super::{Statement, Vote};
 use crate::block::{BlockHash, View};
+use crate::collections::SortedMap;
 use crate::hooks::flaw;
 use crate::wire::limits::VIEW_WINDOW;
 
@@ -17,7 +16,7 @@ pub(super) struct Ballot {
     cast: Cast,
     /// The views that this process has left by a later view's certificate and has not finalized
     /// since, each with the block that it has notarized there.
-    overtaken: BTreeMap<View, Option<BlockHash>>,
+    overtaken: SortedMap<View, Option<BlockHash>>,
 }
 
 /// The persistent state of a ballot.
@@ -28,7 +27,7 @@ pub(super) struct Cast {
     finalized: Option<(View, BlockHash)>,
     /// Ranges `(h, v]` that nullify votes promised never to finalize, as v by h. Promises with the
     /// same h are merged, so there are at most as many as notarized views.
-    promises: BTreeMap<View, View>,
+    promises: SortedMap<View, View>,
 }
 
 impl Cast {

@@ -1,7 +1,6 @@
 //! The interface of consensus: its inputs, its outputs, and its configuration.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -17,6 +16,7 @@ use super::{
 #[cfg(feature = "simulation")]
 use super::{Notarization, Nullification};
 use crate::block::{BlockHash, Commitments, Height, ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::identity::{Epoch, PeerId};
 use crate::link::{Fault, LinkId, Suspicion};
 use crate::record::{Position, Record};
@@ -282,12 +282,12 @@ pub struct Progress {
     /// Whether its proposal has arrived.
     pub proposed: bool,
     /// The validators whose notarize votes have arrived.
-    pub notarize: BTreeSet<ValidatorIndex>,
+    pub notarize: SortedSet<ValidatorIndex>,
     /// The validators whose nullify votes have arrived.
-    pub nullify: BTreeSet<ValidatorIndex>,
+    pub nullify: SortedSet<ValidatorIndex>,
     /// The validators whose finalize votes for the highest notarized block have arrived; `None` if
     /// that block is finalized.
-    pub finalize: Option<BTreeSet<ValidatorIndex>>,
+    pub finalize: Option<SortedSet<ValidatorIndex>>,
     /// The number of votes that a certificate needs.
     pub quorum: usize,
     /// The demand for a new block.

@@ -4,7 +4,6 @@
 //! the higher views is the current one. A node halts on a block of a newer branch, and ignores
 //! older branches.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use core::time::Duration;
 
@@ -12,6 +11,7 @@ use super::halt::{Halt, HaltCause};
 use super::round::stated_highest;
 use super::{Certificate, Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
 use crate::block::{Header, Height, ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::identity::{Context, Epoch};
 use crate::link::{Fault, LinkId};
 
@@ -341,7 +341,7 @@ impl Consensus {
             let is_beyond = is_jump(end.block.header.view, self.sync.announced_view(link)?);
             if is_beyond { self.validator_on(link) } else { None }
         };
-        let jumped: BTreeSet<_> = self.sync.links().filter_map(has_jumped).collect();
+        let jumped: SortedSet<_> = self.sync.links().filter_map(has_jumped).collect();
         jumped.len() > self.validators.faults()
     }
 

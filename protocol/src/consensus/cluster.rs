@@ -9,7 +9,6 @@
 )]
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -19,6 +18,7 @@ use bytes::Bytes;
 
 use super::Entry;
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent, ValidatorIndex, View};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::{
     Aggregate, Block, Certificate, Config, Consensus, Decided, Demand, Finalization, Input,
     JournalState, Justification, Message, Notarization, Nullification, Output, Proposal, Quorum,
@@ -165,7 +165,7 @@ pub(crate) struct ConsensusCluster<'a> {
     /// The epoch of each node, according to its outputs.
     pub(crate) epochs: Vec<Epoch>,
     /// The contents of closing blocks, by hash.
-    closings: BTreeMap<BlockHash, Closing>,
+    closings: SortedMap<BlockHash, Closing>,
     pub(crate) now: Time,
     /// `slots[i]` runs with the key `owner(i)`; twins are further slots with a key of the first n.
     pub(crate) nodes: Vec<Option<Consensus>>,
@@ -174,19 +174,19 @@ pub(crate) struct ConsensusCluster<'a> {
     journals: Vec<Vec<Entry>>,
     durable: Vec<usize>,
     pub(crate) pasts: Vec<JournalState>,
-    pub(crate) decided: Vec<BTreeMap<Height, BlockHash>>,
-    pub(crate) accused: BTreeSet<PeerId>,
+    pub(crate) decided: Vec<SortedMap<Height, BlockHash>>,
+    pub(crate) accused: SortedSet<PeerId>,
     self_checks: SelfCheckSchedule,
     /// Byzantine validators, whose links may be blamed.
-    pub(crate) hostile: BTreeSet<usize>,
+    pub(crate) hostile: SortedSet<usize>,
     /// The validator whose journal was lost last.
     pub(crate) wiped: Option<usize>,
     /// The newest blocks that were proposed.
     pub(crate) proposals: Vec<BlockHash>,
     /// The latest votes of each owner in each epoch.
-    promises: BTreeMap<(Epoch, usize), Vec<Statement>>,
+    promises: SortedMap<(Epoch, usize), Vec<Statement>>,
     pub(crate) nullified_most: u64,
-    queue: BTreeMap<(Time, u64), Delivery>,
+    queue: SortedMap<(Time, u64), Delivery>,
     sequence: u64,
     pub(crate) network: Box<Network<'a>>,
     #[cfg_attr(not(test), expect(dead_code, reason = "the tests draw their schedules from it"))]
@@ -253,7 +253,7 @@ impl<'a> ConsensusCluster<'a> {
             n,
             plan,
             epochs: vec![Epoch(0); slots],
-            closings: BTreeMap::new(),
+            closings: SortedMap::new(),
             now: Time::ZERO,
             nodes: (0..slots).map(|_| None).collect(),
             owners,
@@ -261,15 +261,15 @@ impl<'a> ConsensusCluster<'a> {
             journals: vec![Vec::new(); slots],
             durable: vec![0; slots],
             pasts: vec![JournalState::Known; slots],
-            decided: vec![BTreeMap::new(); slots],
-            accused: BTreeSet::new(),
+            decided: vec![SortedMap::new(); slots],
+            accused: SortedSet::new(),
             self_checks: SelfCheckSchedule::new(11),
             hostile: twins.iter().copied().collect(),
             wiped: None,
             proposals: Vec::new(),
-            promises: BTreeMap::new(),
+            promises: SortedMap::new(),
             nullified_most: 0,
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             sequence: 0,
             network: Box::new(|_, _, _, _| Some(Duration::from_millis(10))),
             rng: Rng::new(bytes),
@@ -498,7 +498,7 @@ impl<'a> ConsensusCluster<'a> {
     }
 
     fn count_votes(&self, slot: usize, votes: Vec<Vote>) {
-        let voters: BTreeSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
+        let voters: SortedSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
         let epoch = self.epochs[slot];
         let n = self.plan.set(epoch).len();
         assert!(3 * voters.len() > 2 * n, "{slot} accepted {} of {n} votes", voters.len());
@@ -659,7 +659,7 @@ impl<'a> ConsensusCluster<'a> {
 
     /// The highest finalized height of any node.
     pub(crate) fn greatest_height(&self) -> u64 {
-        let highest = self.decided.iter().filter_map(BTreeMap::last_key_value);
+        let highest = self.decided.iter().filter_map(SortedMap::last_key_value);
         highest.map(|(height, _)| height.0).max().unwrap_or_default()
     }
 
@@ -676,7 +676,7 @@ impl<'a> ConsensusCluster<'a> {
     /// Asserts that any two nodes not in `except` have the same block at every height that both
     /// have finalized.
     pub(crate) fn assert_agreement(&self, except: &[usize]) {
-        let mut chain: BTreeMap<Height, BlockHash> = BTreeMap::new();
+        let mut chain: SortedMap<Height, BlockHash> = SortedMap::new();
         for slot in (0..self.n).filter(|slot| !except.contains(slot)) {
             for (height, hash) in &self.decided[slot] {
                 assert_eq!(chain.entry(*height).or_insert(*hash), hash, "height {height}");

@@ -1,7 +1,7 @@
 //! Why views fail, how catch-up proceeds, and how long consensus has waited. Nothing here affects
 //! an output or a deadline.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -9,6 +9,7 @@ use super::Consensus;
 use super::probation::SkipCause;
 use super::round::Kind;
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::identity::{Epoch, PeerId};
 use crate::link::LinkId;
 use crate::time::Time;
@@ -217,7 +218,7 @@ impl Consensus {
         let round = self.rounds.get(&self.view);
         let heard_from =
             |kind: Kind| round.into_iter().flat_map(move |round| round.heard_from(kind));
-        let heard: BTreeSet<_> = kinds.iter().copied().flat_map(heard_from).collect();
+        let heard: SortedSet<_> = kinds.iter().copied().flat_map(heard_from).collect();
         self.validators.indexes().filter(|index| !heard.contains(index)).collect()
     }
 

@@ -4,7 +4,6 @@
 //! one on [probation](super::probation). Rolls wait for an attestation by how long its validator
 //! has been absent (`docs/epochs.md`, F6).
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::mem;
@@ -14,6 +13,7 @@ use super::branches::is_jump;
 use super::probation::Timeouts;
 use super::{Certificate, Consensus, ValidatorSet, Vote};
 use crate::block::{Header, ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::time::BlockTime;
@@ -171,7 +171,7 @@ impl Consensus {
     }
 
     /// F6: returns the start of each absence, if any has changed since the last call.
-    pub(crate) fn take_absences(&mut self) -> Option<BTreeMap<PeerId, BlockTime>> {
+    pub(crate) fn take_absences(&mut self) -> Option<SortedMap<PeerId, BlockTime>> {
         if !mem::take(&mut self.leaders.has_changed_absences) {
             return None;
         }
@@ -179,7 +179,7 @@ impl Consensus {
             let absence = self.leaders[index].absence?;
             Some((self.validators.peer(index)?, absence.missed?.max(absence.heard)))
         };
-        let mut starts: BTreeMap<_, _> = self.validators.indexes().filter_map(start).collect();
+        let mut starts: SortedMap<_, _> = self.validators.indexes().filter_map(start).collect();
         // This node and its current neighbours are present, even if they do not vote.
         for peer in self.sync.peers().chain(self.key.as_ref().map(|key| key.peer())) {
             starts.remove(&peer);

@@ -1,13 +1,14 @@
 //! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured
 //! views of honest leaders within bounds, and doubles until such a leader's block is final.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Config, ValidatorSet};
 use crate::block::ValidatorIndex;
+use crate::collections::SortedSet;
 use crate::identity::Epoch;
 use crate::time::Time;
 
@@ -52,7 +53,7 @@ pub(super) enum Ending {
 #[derive(Clone, Debug, Default)]
 struct Backoff {
     /// The leaders that have had a final block since.
-    leaders: BTreeSet<ValidatorIndex>,
+    leaders: SortedSet<ValidatorIndex>,
     /// The views that have no final block, except skipped ones.
     unfinalized: u32,
     /// The views that were nullified well after their timeout.

@@ -4,11 +4,11 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::{Finalization, Notarization, Nullification, Statement, Verified, Vote, evidence};
 use crate::block::{BlockHash, ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::link::{LinkId, Suspicion};
 
 /// The kind of a vote.
@@ -49,7 +49,7 @@ pub(super) struct Round {
     pub(super) nullification: Option<Nullification>,
     pub(super) finalization: Option<Finalization>,
     /// The number of verified messages per author in this view.
-    usage: BTreeMap<ValidatorIndex, Usage>,
+    usage: SortedMap<ValidatorIndex, Usage>,
 }
 
 /// Maximum number of verified messages per author and view. An honest author signs at most four.
@@ -274,7 +274,7 @@ fn quorum_block(votes: &[Vote], quorum: usize) -> Option<BlockHash> {
     if votes.len() < quorum {
         return None;
     }
-    let mut counts: BTreeMap<BlockHash, usize> = BTreeMap::new();
+    let mut counts: SortedMap<BlockHash, usize> = SortedMap::new();
     for vote in votes {
         if let Statement::Notarize { block, .. } | Statement::Finalize { block, .. } =
             vote.statement

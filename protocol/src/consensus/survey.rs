@@ -5,13 +5,13 @@
 //! needs no proof. [Amnesia recovery](super::amnesia) takes 2f of them, and a [doubt](super::jump)
 //! f + 1.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::amnesia::Memory;
 use super::branches::is_jump;
 use super::{Consensus, Output, ViewResponse};
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::Hash;
@@ -24,7 +24,7 @@ const DOUBLINGS: u32 = 4;
 pub(super) struct Survey {
     /// A replayed response to an earlier request could report a view below the lost votes.
     nonce: Hash,
-    responses: BTreeMap<ValidatorIndex, Response>,
+    responses: SortedMap<ValidatorIndex, Response>,
     ask_at: Time,
     doublings: u32,
     attempt: u8,
@@ -65,7 +65,7 @@ impl Consensus {
         }
         let survey = self.survey.get_or_insert_with(|| Survey {
             nonce: Hash(self.rng.bytes32()),
-            responses: BTreeMap::new(),
+            responses: SortedMap::new(),
             ask_at: self.now,
             doublings: 0,
             attempt: 0,

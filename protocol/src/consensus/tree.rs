@@ -1,11 +1,11 @@
 //! The tree of unfinalized blocks, with their validation results.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{Block, Notarization};
 use crate::block::{BlockHash, Header, View};
+use crate::collections::{SortedMap, SortedSet};
 
 /// The result of validating a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,14 +33,14 @@ pub(super) struct Tree {
     root_hash: BlockHash,
     /// The root's block, unless this tree began with its header.
     root_block: Option<Arc<Block>>,
-    entries: BTreeMap<BlockHash, Entry>,
+    entries: SortedMap<BlockHash, Entry>,
 }
 
 impl Tree {
     /// A tree with only its root. Genesis is identified by the network id, not by the hash of its
     /// header.
     pub(super) const fn new(root: Header, root_hash: BlockHash) -> Self {
-        Self { root, root_hash, root_block: None, entries: BTreeMap::new() }
+        Self { root, root_hash, root_block: None, entries: SortedMap::new() }
     }
 
     pub(super) const fn root(&self) -> &Header {
@@ -160,7 +160,7 @@ impl Tree {
             .map(|(hash, entry)| (entry.block.header.height, *hash, entry.block.header.parent.hash))
             .collect();
         ordered.sort_unstable();
-        let mut kept = BTreeSet::from([*hash]);
+        let mut kept = SortedSet::from([*hash]);
         for (height, hash, parent) in ordered {
             // A block whose parent is not known may still descend from the root.
             let unrooted = height > self.root.height.next() && !self.entries.contains_key(&parent);

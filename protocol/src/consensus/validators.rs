@@ -1,6 +1,5 @@
 //! The validator set of an epoch: membership, quorum size and leader rotation.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -8,6 +7,7 @@ use curve25519_dalek::EdwardsPoint;
 
 use super::Vote;
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::hooks::{self, flaw};
 use crate::identity::{Context, Domain, Epoch, PeerId, SignatureError, VoteChecks};
 use crate::multiples::KnownKeys;
@@ -28,7 +28,7 @@ pub struct ValidatorSet {
 #[derive(Debug, PartialEq, Eq)]
 struct Roster {
     members: Vec<PeerId>,
-    indexes: BTreeMap<PeerId, ValidatorIndex>,
+    indexes: SortedMap<PeerId, ValidatorIndex>,
     leaders: Vec<ValidatorIndex>,
 }
 
@@ -52,7 +52,7 @@ impl ValidatorSet {
     pub fn new(members: Vec<PeerId>, context: &Context) -> Self {
         assert!((1..=limits::VALIDATORS).contains(&members.len()), "1 to 512 validators");
         let index = |position: usize| ValidatorIndex(position as u16);
-        let indexes: BTreeMap<_, _> =
+        let indexes: SortedMap<_, _> =
             members.iter().enumerate().map(|(position, peer)| (*peer, index(position))).collect();
         assert_eq!(indexes.len(), members.len(), "validators are distinct");
         let seed = Hash::of("bitcraps 2026 leader order", &(context.network, context.epoch));

@@ -10,12 +10,12 @@
 //! Only each validator's latest request is stored. Anybody who has recorded earlier ones can replay
 //! them and disrupt the responses, so a request on its author's own link bypasses the backoff.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use super::amnesia::{ViewRequest, ViewResponse};
 use super::{Consensus, Message, Output};
 use crate::block::ValidatorIndex;
+use crate::collections::{SortedMap, SortedSet};
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::Hash;
@@ -43,11 +43,11 @@ fn pause(first: Duration, times: u32) -> Duration {
 /// Each validator's latest request, and the rate limits on responses.
 #[derive(Clone, Debug)]
 pub(super) struct ViewResponses {
-    asked: BTreeMap<ValidatorIndex, Asked>,
+    asked: SortedMap<ValidatorIndex, Asked>,
     /// When each validator's next request may be relayed.
-    next_view_request: BTreeMap<ValidatorIndex, Time>,
+    next_view_request: SortedMap<ValidatorIndex, Time>,
     /// When each validator may next be answered on its own link in spite of the backoff.
-    next_direct: BTreeMap<ValidatorIndex, Time>,
+    next_direct: SortedMap<ValidatorIndex, Time>,
     /// When the next response may be broadcast.
     broadcast_at: Time,
     /// When the last response would have been relayed at an even rate.
@@ -63,9 +63,9 @@ struct Asked {
     /// The link on which it arrived.
     link: LinkId,
     /// The validators whose responses have been forwarded since.
-    forwarded: BTreeSet<ValidatorIndex>,
+    forwarded: SortedSet<ValidatorIndex>,
     /// The validators whose broadcast responses have been relayed since.
-    relayed: BTreeSet<ValidatorIndex>,
+    relayed: SortedSet<ValidatorIndex>,
     /// The time of this node's last response, and the number of earlier ones. Responses back off,
     /// since one request makes all validators respond.
     answered: Option<(Time, u32)>,
@@ -82,7 +82,7 @@ fn is_new_request(now: Time, answered: Time, reply_timeout: Duration) -> bool {
 
 /// Whether a requester's interval has passed. If so, starts a new one.
 fn take_turn(
-    next: &mut BTreeMap<ValidatorIndex, Time>,
+    next: &mut SortedMap<ValidatorIndex, Time>,
     now: Time,
     requester: ValidatorIndex,
 ) -> bool {
@@ -97,9 +97,9 @@ fn take_turn(
 impl ViewResponses {
     pub(super) const fn new(attempt: u8) -> Self {
         Self {
-            asked: BTreeMap::new(),
-            next_view_request: BTreeMap::new(),
-            next_direct: BTreeMap::new(),
+            asked: SortedMap::new(),
+            next_view_request: SortedMap::new(),
+            next_direct: SortedMap::new(),
             broadcast_at: Time::ZERO,
             relays_at: Time::ZERO,
             attempt,
@@ -183,7 +183,7 @@ impl ViewResponses {
         now: Time,
         view_response: &ViewResponse,
         validators: u32,
-        passed: impl Fn(&mut Asked) -> &mut BTreeSet<ValidatorIndex>,
+        passed: impl Fn(&mut Asked) -> &mut SortedSet<ValidatorIndex>,
     ) -> Option<&Asked> {
         let asked = self.asked.get_mut(&view_response.requester)?;
         let begins = self.relays_at.max(now);

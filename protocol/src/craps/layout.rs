@@ -1,7 +1,6 @@
 //! The layout: every player's wagers. They are stored in one flat list, so that copying a table
 //! takes the same few allocations however many bets are up.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -9,6 +8,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::terms::Wager;
 use super::{Bet, Player};
+use crate::collections::SortedMap;
 
 /// Every player's bets, ordered by player and then by bet. Players without bets are left out.
 /// Encoded as a map of maps.
@@ -22,7 +22,7 @@ pub(super) struct Layout {
     chips: u128,
 }
 
-type Nested = BTreeMap<Player, BTreeMap<Bet, Wager>>;
+type Nested = SortedMap<Player, SortedMap<Bet, Wager>>;
 
 impl Layout {
     /// Every bet, in canonical order.

@@ -1,7 +1,6 @@
 //! Drives a table with arbitrary actions and checks its invariants after each, for the property
 //! tests and the fuzz target `craps`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -12,6 +11,7 @@ use super::{
 };
 use crate::block::{Height, View};
 use crate::choices::Choices;
+use crate::collections::{SortedMap, SortedSet};
 use crate::time::BlockTime;
 
 /// Players who may sit down; the last one owns the table.
@@ -91,7 +91,7 @@ pub(crate) fn any_house(choices: &mut Choices<'_>) -> Rules {
 pub(crate) struct Played {
     pub(crate) table: Table,
     opened_with: i128,
-    pub(super) accounts: BTreeMap<Player, i128>,
+    pub(super) accounts: SortedMap<Player, i128>,
     /// The chips that were added to the bank during the roll.
     queued: u64,
     /// Whether the owner has closed it.
@@ -242,12 +242,12 @@ impl Played {
         for one in &settlement.resolved {
             assert!(one.result == Outcome::Win || !one.stays, "only winners stay up");
         }
-        let players: BTreeSet<Player> = settlement.resolved.iter().map(|one| one.player).collect();
+        let players: SortedSet<Player> = settlement.resolved.iter().map(|one| one.player).collect();
         let result = |player| RollResult::of(&settlement, self.table.rules(), player).net;
         let won: i128 = players.into_iter().map(|player| i128::from(result(player))).sum();
         assert_eq!(won, paid, "the players won what the bank lost");
         self.queued = 0;
-        let mut due: BTreeMap<Player, Chips> = BTreeMap::new();
+        let mut due: SortedMap<Player, Chips> = SortedMap::new();
         let won = settlement.resolved.iter().map(|one| (one.player, one.credited));
         for (player, chips) in won.chain([(self.table.owner(), settlement.drawn)]) {
             due.entry(player).or_default().0 += chips.0;
@@ -303,7 +303,7 @@ pub(crate) fn play(
     let mut played = Played {
         table,
         opened_with: i128::from(bank),
-        accounts: BTreeMap::new(),
+        accounts: SortedMap::new(),
         queued: 0,
         closed: false,
         settlements: vec![],

@@ -4,7 +4,6 @@
 //! settles tables. The resulting absorbing Markov chain is solved with exact fractions. A bet that
 //! can be called on or off is treated as always on.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
@@ -16,6 +15,7 @@ use super::settle::{After, Outcome, decide, next_point};
 use super::side_bets::{Memory, Roll};
 use super::terms::{Decided, Opens, Terms, Wager};
 use super::{Bet, Chips, Dice, Faces, Number, Rules};
+use crate::collections::SortedMap;
 
 /// An exact fraction in lowest terms, written `7/495`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -228,7 +228,7 @@ struct Rolled {
 /// each fraction would take almost all of the time.
 struct Progress {
     /// The probability of entering each unsolved state from the solved ones.
-    entries: BTreeMap<State, BigUint>,
+    entries: SortedMap<State, BigUint>,
     /// The solved states' part of the expected chips returned, wins, pushes and rolls.
     sums: [BigUint; 4],
     denominator: BigUint,
@@ -252,7 +252,7 @@ fn expected(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> [Bi
         denominator: 1u32.into(),
     };
     // Thousands of groups share a few matrices.
-    let mut inverses = BTreeMap::new();
+    let mut inverses = SortedMap::new();
     while !progress.entries.is_empty() {
         let (mut states, entries) = progress.take_first_group();
         let mut rolls: Vec<Rolled> = Vec::new();

@@ -1,6 +1,5 @@
 //! Configurable pay tables; the defaults are published casino tables.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use core::fmt;
 
@@ -8,6 +7,7 @@ use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Bet, Chips, HardNumber, Number, Ratio, RepeaterPlus};
+use crate::collections::SortedMap;
 
 /// One value for each pair of equally likely numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -225,7 +225,7 @@ impl Default for Vig {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 // Shared, so that copying a table does not allocate for its rules.
-pub struct Ladder(Arc<BTreeMap<u8, Ratio>>);
+pub struct Ladder(Arc<SortedMap<u8, Ratio>>);
 
 /// A ladder's key: a number, or a numeric string in JSON, where keys must be strings.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -267,7 +267,7 @@ impl Serialize for Ladder {
 
 impl<'de> Deserialize<'de> for Ladder {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let rungs = BTreeMap::<Score, Ratio>::deserialize(deserializer)?;
+        let rungs = SortedMap::<Score, Ratio>::deserialize(deserializer)?;
         Ok(Self(Arc::new(rungs.into_iter().map(|(Score(score), pays)| (score, pays)).collect())))
     }
 }

@@ -1,7 +1,6 @@
 //! Settles a roll. Every bet is decided by the puck as it was before the roll, so the order of
 //! bets and players does not matter.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +10,7 @@ use super::reserve::Exposure;
 use super::side_bets::Roll;
 use super::terms::{Fate, Terms, Wager};
 use super::{Bet, Chips, Dice, Number, Player, Round, Rules};
+use crate::collections::SortedMap;
 
 /// The result of a roll.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct Settlement {
     /// The dice.
     pub dice: Dice,
     /// The amount to credit each player, always above zero. Includes the owner's withdrawal.
-    pub payouts: BTreeMap<Player, Chips>,
+    pub payouts: SortedMap<Player, Chips>,
     /// The owner's withdrawal from the bank, requested while the roll was in progress.
     pub drawn: Chips,
     /// The bets that were decided, in canonical order (player, then bet).

@@ -3,13 +3,13 @@
 
 mod model;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use self::model::Model;
 use crate::beacon::generation::ceremony::{Ceremony, Cheat, NETWORK, index};
 use crate::beacon::generation::{RECORD_BYTES, SignedRecord, Statement, VerifiedRecord};
 use crate::choices::{Choices, Decisions};
+use crate::collections::SortedSet;
 use crate::time::BlockTime;
 use crate::wire::{decode, encode};
 
@@ -162,7 +162,7 @@ fn check(ceremony: &Ceremony, n: usize) {
     let generation = &ceremony.generation;
     assert!(generation.is_active(), "{:?}", generation.stage);
     assert_eq!(generation.attested.len(), n, "all share the key in the end");
-    let cheaters: BTreeSet<_> = ceremony.cheats.keys().copied().collect();
+    let cheaters: SortedSet<_> = ceremony.cheats.keys().copied().collect();
     assert!(generation.excluded.is_subset(&cheaters));
     assert!(generation.counted.is_disjoint(&cheaters));
     ceremony.assert_one_coin(generation.version);

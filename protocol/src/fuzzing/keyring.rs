@@ -1,11 +1,11 @@
 //! The fuzz target `keyring`: key rotation in a private network with one hostile member, and two
 //! that are sometimes excluded.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::ValidatorIndex;
 use crate::choices::{Choices, Decisions};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::{Context, Epoch, PeerId};
 use crate::keyring::{Endorsed, Heard, Keyring, NetworkKey, Opened, RotationError, StoredKeys};
 use crate::rng::Rng;
@@ -26,7 +26,7 @@ struct KeyringCluster {
     /// Every rotation that has been sent.
     said: Vec<Endorsed>,
     /// The recipients of each rotation that an honest node has adopted.
-    followed: BTreeMap<Hash, BTreeSet<usize>>,
+    followed: SortedMap<Hash, SortedSet<usize>>,
     rng: Rng,
 }
 
@@ -48,7 +48,7 @@ pub fn keyring(bytes: &[u8]) {
         now: Time::ZERO,
         rings: (0..MEMBERS).map(ring).collect(),
         said: Vec::new(),
-        followed: BTreeMap::new(),
+        followed: SortedMap::new(),
         rng: Rng::new([7; 32]),
     };
     for _ in 0..STEPS {
@@ -86,7 +86,7 @@ impl KeyringCluster {
 
     fn propose(&mut self, who: usize, choices: &mut Choices<'_>) {
         let chosen = choices.below(1 << (MEMBERS - VALIDATORS));
-        let members: BTreeSet<PeerId> = (0..MEMBERS)
+        let members: SortedSet<PeerId> = (0..MEMBERS)
             .filter(|index| *index < VALIDATORS || chosen & 1 << (index - VALIDATORS) == 0)
             .map(|index| keypair(index).peer())
             .collect();
@@ -185,14 +185,14 @@ impl KeyringCluster {
         let newest = |ring: &Keyring| ring.newest().map(Endorsed::id);
         // A member that the winner excludes cannot rank it, and may keep a rival.
         let honest = &self.rings[HOSTILE + 1..VALIDATORS];
-        let all: BTreeSet<Option<Hash>> = honest.iter().map(newest).collect();
+        let all: SortedSet<Option<Hash>> = honest.iter().map(newest).collect();
         assert_eq!(all.len(), 1, "all validators follow one");
         let Some(members) = all.first().copied().flatten().and_then(|id| self.followed.get(&id))
         else {
             return;
         };
         let key = |who: usize| self.rings[who].key().map(|key| key.id(CONTEXT.network));
-        let keys: BTreeSet<_> = members
+        let keys: SortedSet<_> = members
             .iter()
             .filter(|member| **member != HOSTILE)
             .map(|member| key(*member))

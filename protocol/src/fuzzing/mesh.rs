@@ -1,12 +1,12 @@
 //! The fuzz target `mesh`: a few meshes on faulty links, some of them hostile.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use crate::choices::{Choices, Decisions};
+use crate::collections::SortedSet;
 use crate::event::{Endpoint, LinkKind};
 use crate::mesh::cluster::{End, MTU, MeshCluster, Wired, forged, peer, words};
 use crate::mesh::{Attempt, Input, Lane, Output, Serial};
@@ -29,7 +29,7 @@ pub fn mesh(bytes: &[u8]) {
         cluster: MeshCluster::in_the_clear(nodes),
         nodes,
         links: Vec::new(),
-        hostile: BTreeSet::new(),
+        hostile: SortedSet::new(),
         said: Vec::new(),
     };
     for _ in 0..STEPS {
@@ -48,7 +48,7 @@ struct Scene {
     /// One end of every link that has been opened.
     links: Vec<End>,
     /// The nodes that have sent invalid frames, or whose frames were modified in transit.
-    hostile: BTreeSet<usize>,
+    hostile: SortedSet<usize>,
     said: Vec<Bytes>,
 }
 

@@ -1,6 +1,6 @@
 //! The fuzz target `session`: two sessions with an attacker on the link between them.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use std::sync::LazyLock;
@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 use bytes::Bytes;
 
 use crate::choices::{Choices, Decisions};
+use crate::collections::SortedSet;
 use crate::event::LinkKind;
 use crate::identity::{Keypair, ProofOfWork};
 use crate::rng::Rng;
@@ -42,7 +43,7 @@ struct End {
     /// Messages sealed here.
     sealed: Vec<Bytes>,
     /// The indexes of those that the other end has received.
-    delivered: BTreeSet<usize>,
+    delivered: SortedSet<usize>,
     /// Frames in flight to the other end.
     flight: VecDeque<Bytes>,
     /// Frames that were in flight earlier.
@@ -85,7 +86,7 @@ pub fn session(bytes: &[u8]) {
 
 impl End {
     fn new(session: Session, first: Option<Bytes>) -> Self {
-        let (sealed, past, delivered) = (vec![], vec![], BTreeSet::new());
+        let (sealed, past, delivered) = (vec![], vec![], SortedSet::new());
         let flight = first.into_iter().collect();
         Self { session, open: false, failed: false, sealed, delivered, flight, past }
     }

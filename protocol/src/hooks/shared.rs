@@ -1,7 +1,7 @@
 //! A cache that simulated nodes share. Each value is a pure function of its key, so hits and misses
 //! affect only the running time.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 use core::any::Any;
@@ -11,6 +11,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::results::Results;
 use super::signatures::{Fingerprint, Verdicts};
+use crate::collections::SortedMap;
 use crate::wire::Hash;
 
 /// Cached results that nodes share. By default there is no cache, and each node computes its own.
@@ -31,7 +32,7 @@ struct Caches {
 
 #[derive(Default)]
 struct Values {
-    by_name: BTreeMap<Hash, Weak<dyn Any + Send + Sync>>,
+    by_name: SortedMap<Hash, Weak<dyn Any + Send + Sync>>,
     /// The number that remained when the unused ones were last removed.
     live: usize,
 }

@@ -1,6 +1,5 @@
 //! A journal in a single append-only file, without the I/O.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::convert::Infallible;
@@ -9,6 +8,7 @@ use bytes::Bytes;
 
 use super::segment::{Decoder, Encoder, Entry, HEADER_BYTES, Header, HeaderError, WITH_EPOCHS};
 use crate::block::Height;
+use crate::collections::SortedMap;
 use crate::consensus::JournalState;
 use crate::identity::{NetworkId, PeerId};
 use crate::record::{Label, Position, Record, RecordKey};
@@ -64,7 +64,7 @@ pub struct JournalFile {
     next: Position,
     /// The position of the last mark.
     marked: Position,
-    blocks: BTreeMap<Height, Location>,
+    blocks: SortedMap<Height, Location>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -167,7 +167,7 @@ impl JournalFile {
     ) -> Result<(Self, Vec<Record>), OpenError> {
         let header = own_header(bytes, network, peer)?;
         let decoder = Decoder::new(&header);
-        let (mut records, mut blocks) = (Vec::new(), BTreeMap::new());
+        let (mut records, mut blocks) = (Vec::new(), SortedMap::new());
         let (mut next, mut marked) = (Position(0), Position(0));
         let mut length = HEADER_BYTES;
         loop {

@@ -21,7 +21,7 @@ mod self_check;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -29,6 +29,9 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use approvers::Approvers;
+
+use crate::collections::{SortedMap, SortedSet};
+
 pub(crate) use key::SEAL_BYTES;
 use key::Sealer;
 pub use key::{Envelope, KeyId, NetworkKey};
@@ -202,7 +205,7 @@ pub(crate) struct Keyring {
     /// Until then, endorsements of validators that left with the last epoch still count.
     handover_until: Time,
     /// When each present validator has its full burst of proposals again.
-    proposers: BTreeMap<ValidatorIndex, Time>,
+    proposers: SortedMap<ValidatorIndex, Time>,
     /// Consecutive epochs that this node has not reached. It was sent their ends because it was
     /// offline while the key also changed, and so cannot read those epochs' blocks.
     later: Vec<Approvers>,
@@ -213,7 +216,7 @@ pub(crate) struct Keyring {
     /// The newest rotation that is in force, whether its key is known here or not.
     newest: Option<Endorsed>,
     /// At most [`PENDING`].
-    pending: BTreeMap<Hash, Endorsed>,
+    pending: SortedMap<Hash, Endorsed>,
 }
 
 impl Keyring {
@@ -238,10 +241,10 @@ impl Keyring {
             present: Approvers { context, validators, needed: faults + 1 },
             former: VecDeque::new(),
             handover_until: Time::ZERO,
-            proposers: BTreeMap::new(),
+            proposers: SortedMap::new(),
             later: Vec::new(),
             unverified: None,
-            pending: BTreeMap::new(),
+            pending: SortedMap::new(),
         }
     }
 
@@ -403,7 +406,7 @@ impl Keyring {
         &mut self,
         now: Time,
         rng: &mut Rng,
-        members: &BTreeSet<PeerId>,
+        members: &SortedSet<PeerId>,
         listed_at: Height,
     ) -> Result<(Endorsed, Heard), RotationError> {
         let key = self.key().ok_or(RotationError::NotPrivate)?;
@@ -557,7 +560,7 @@ impl Keyring {
         if next != Some(version) {
             return false;
         }
-        let by: BTreeSet<ValidatorIndex> = endorsed.by().collect();
+        let by: SortedSet<ValidatorIndex> = endorsed.by().collect();
         if !by.iter().any(|validator| self.charge_proposal(now, *validator)) {
             return false;
         }

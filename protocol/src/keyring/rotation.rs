@@ -13,7 +13,6 @@
 //! A member that joined after the proposal is sent the rotation with a *supplement*: one more copy,
 //! which the endorsements do not cover. The one-time key proves that it holds the endorsed key.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use chacha20poly1305::aead::{AeadInOut, KeyInit};
@@ -25,6 +24,7 @@ use zeroize::{Zeroize, Zeroizing};
 
 use super::key::NetworkKey;
 use crate::block::ValidatorIndex;
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::{Context, Domain, Keypair, NetworkId, PeerId, Signature};
 use crate::wire::limits::VALIDATORS;
 use crate::wire::{Hash, List, encode};
@@ -60,7 +60,7 @@ impl Rotation {
     pub(super) fn make(
         key: &NetworkKey,
         network: NetworkId,
-        members: &BTreeSet<PeerId>,
+        members: &SortedSet<PeerId>,
     ) -> Result<Self, MemberKeyError> {
         let Hash(bytes) = key.derive("bitcraps 2026 network key rotation", network);
         let secret = Zeroizing::new(bytes);
@@ -239,7 +239,7 @@ impl Endorsed {
         validators: &[PeerId],
         context: &Context,
     ) -> Result<bool, EndorsementError> {
-        let known: BTreeMap<ValidatorIndex, Signature> =
+        let known: SortedMap<ValidatorIndex, Signature> =
             self.endorsements.iter().copied().collect();
         // The copy is relayed as it is, so another signature of a known endorser must be valid too.
         let mut news = other.endorsements.to_vec();
@@ -258,7 +258,7 @@ impl Endorsed {
     }
 
     fn merge(&mut self, news: impl IntoIterator<Item = (ValidatorIndex, Signature)>) {
-        let all: BTreeMap<_, _> = self.endorsements.iter().copied().chain(news).collect();
+        let all: SortedMap<_, _> = self.endorsements.iter().copied().chain(news).collect();
         let all = List::new(all.into_iter().collect());
         self.endorsements = all.expect("one for each validator");
     }

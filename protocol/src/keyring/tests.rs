@@ -20,7 +20,7 @@ fn ring(index: usize) -> Keyring {
     Keyring::new(StoredKeys::of(first_key()), keypair(index), CONTEXT, validators, 1)
 }
 
-fn members(count: usize) -> BTreeSet<PeerId> {
+fn members(count: usize) -> SortedSet<PeerId> {
     (0..count).map(|index| keypair(index).peer()).collect()
 }
 

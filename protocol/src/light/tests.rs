@@ -1,6 +1,5 @@
 //! A light node among neighbours, some of which forge responses.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -9,6 +8,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::chain::PartId;
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::event::{Action, Notice};
 use crate::fuzzing::light::cluster as model;
@@ -234,7 +234,7 @@ fn enriching(answer: Response) -> Response {
 struct LightFixture {
     net: Net,
     light: model::LightCluster,
-    bends: BTreeMap<LinkId, Bend>,
+    bends: SortedMap<LinkId, Bend>,
     requests: usize,
 }
 

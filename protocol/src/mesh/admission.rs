@@ -1,8 +1,6 @@
 //! Admits new links, closes duplicates, and penalizes faults.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
@@ -11,6 +9,7 @@ use super::link::Link;
 use super::membership::{self, Ending};
 use super::reputation::Host;
 use super::{Mesh, Output, broadcast};
+use crate::collections::{Entry, SortedMap};
 use crate::identity::{Address, PeerId};
 use crate::link::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response};
 use crate::rng::Rng;
@@ -80,7 +79,7 @@ impl Mesh {
         if self.links.len() < self.config.links + self.config.extra_links + self.client_limit {
             return true;
         }
-        let mut waiting: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
+        let mut waiting: SortedMap<Host, (usize, (Time, LinkId))> = SortedMap::new();
         for (&link, known) in self.links.iter() {
             if known.peer().is_none() && known.direction == Direction::Inbound {
                 let handshake = (known.since(), link);

@@ -1,13 +1,14 @@
 //! A simulated datagram link with loss, duplication and delay, for the tests of `datagrams` and
 //! the fuzz target `fragments`.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::datagrams::{Datagrams, FRAME_BYTES, MAX_WINDOW};
+use crate::collections::SortedMap;
 use crate::time::Time;
 
 /// The length of a driver's send queue, in datagrams.
@@ -23,7 +24,7 @@ pub(crate) struct Air {
     /// Datagrams that each driver has not sent yet.
     handed: [usize; 2],
     /// The datagrams in flight, with their arrival time and destination.
-    flying: BTreeMap<(Time, u64), (usize, Bytes)>,
+    flying: SortedMap<(Time, u64), (usize, Bytes)>,
     count: u64,
     said: [Vec<Bytes>; 2],
     /// The number of frames that have arrived at each side.
@@ -43,7 +44,7 @@ impl Air {
             sides: [Datagrams::new(mtu), Datagrams::new(mtu)],
             waiting: Default::default(),
             handed: [0; 2],
-            flying: BTreeMap::new(),
+            flying: SortedMap::new(),
             count: 0,
             said: Default::default(),
             arrived: [0; 2],

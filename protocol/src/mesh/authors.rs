@@ -3,10 +3,10 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::link::LinkId;
 use crate::mesh::budget::{Bucket, Rate};
@@ -24,7 +24,7 @@ const EVICTED: usize = AUTHORS / 8;
 #[derive(Clone, Debug)]
 pub(crate) struct Authors {
     budget: Rate,
-    authors: BTreeMap<PeerId, Author>,
+    authors: SortedMap<PeerId, Author>,
 }
 
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ struct Author {
 
 impl Authors {
     pub(crate) const fn new(budget: Rate) -> Self {
-        Self { budget, authors: BTreeMap::new() }
+        Self { budget, authors: SortedMap::new() }
     }
 
     /// The link over which the author was last heard.

@@ -13,7 +13,7 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -24,6 +24,7 @@ use super::budget::{Bucket, Rate};
 use super::lanes::{Lane, Lanes};
 use super::packet::{BATCHED, Packet};
 use super::{Input, Mesh};
+use crate::collections::SortedSet;
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::List;
@@ -51,7 +52,7 @@ pub(super) struct Batching {
     busy_until: Time,
     /// When to send the held messages, and the links that may have some.
     due: Option<Time>,
-    holding: BTreeSet<LinkId>,
+    holding: SortedSet<LinkId>,
     /// The remaining messages of the batch that arrived last.
     unpacking: VecDeque<(LinkId, Bytes)>,
 }
@@ -75,7 +76,7 @@ impl Batching {
             unheld: Bucket::new(Time::ZERO, UNHELD),
             busy_until: Time::ZERO,
             due: None,
-            holding: BTreeSet::new(),
+            holding: SortedSet::new(),
             unpacking: VecDeque::new(),
         }
     }

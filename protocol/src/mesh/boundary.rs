@@ -1,11 +1,11 @@
 //! The mesh's inputs, outputs and link statistics.
 
-use alloc::collections::BTreeSet;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::{Attempt, Lane, Serial};
+use crate::collections::SortedSet;
 use crate::identity::{Address, PeerId};
 use crate::link::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response};
 
@@ -130,7 +130,7 @@ pub enum Input {
     /// The current validators, which link with one another.
     Validators {
         /// Their keys.
-        peers: BTreeSet<PeerId>,
+        peers: SortedSet<PeerId>,
     },
     /// The deadline has passed.
     Tick,

@@ -3,9 +3,9 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
+use crate::collections::SortedMap;
 use crate::time::Time;
 
 /// A rate limit: the size and the refill rate of a token bucket.
@@ -81,12 +81,12 @@ impl Budget {
 pub(crate) struct Buckets<K> {
     rate: Rate,
     most: usize,
-    buckets: BTreeMap<K, Bucket>,
+    buckets: SortedMap<K, Bucket>,
 }
 
 impl<K: Ord + Clone> Buckets<K> {
     pub(crate) const fn new(rate: Rate, most: usize) -> Self {
-        Self { rate, most, buckets: BTreeMap::new() }
+        Self { rate, most, buckets: SortedMap::new() }
     }
 
     /// Takes `amount` from the bucket of `key`; returns whether there was enough.

@@ -3,10 +3,9 @@
 //! A client relays nothing, so it is no substitute for a peer. It does not count against
 //! [`Config::links`](super::Config::links), and is neither named in neighbour lists nor sent any.
 
-use alloc::collections::BTreeMap;
-
 use super::reputation::Host;
 use super::{Lane, Mesh, membership};
+use crate::collections::SortedMap;
 use crate::link::{CloseReason, Direction, LinkId};
 use crate::time::Time;
 
@@ -51,7 +50,7 @@ impl Mesh {
     /// The newest client of the address with the most, if that address would still have as many as
     /// `newcomer`. One address therefore cannot lock the others out.
     fn displaced_by(&self, newcomer: &Host) -> Option<LinkId> {
-        let mut hosts: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
+        let mut hosts: SortedMap<Host, (usize, (Time, LinkId))> = SortedMap::new();
         for (&link, known) in self.links.iter().filter(|(link, _)| self.clients.contains(link)) {
             let client = (known.since(), link);
             let (count, newest) = hosts.entry(Host::of(&known.endpoint)).or_insert((0, client));

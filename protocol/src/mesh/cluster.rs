@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 use std::string::ToString;
@@ -11,6 +11,7 @@ use std::string::ToString;
 use bytes::Bytes;
 
 use crate::choices::Choices;
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::{Address, NetworkId, PeerId, ProofOfWork};
 use crate::link::{Direction, Endpoint, Fault, LinkId, LinkKind};
 use crate::mesh::broadcast::{Hops, MessageId, Tree};
@@ -66,13 +67,13 @@ pub(crate) struct MeshCluster {
     pub(crate) now: Time,
     pub(crate) rng: Rng,
     pub(crate) meshes: Vec<Mesh>,
-    pub(crate) opposite: BTreeMap<End, End>,
+    pub(crate) opposite: SortedMap<End, End>,
     /// Frames in flight to each end.
-    pub(crate) transit: BTreeMap<End, VecDeque<Wired>>,
+    pub(crate) transit: SortedMap<End, VecDeque<Wired>>,
     /// Ends whose sends do not complete, with the number of open ones.
-    pub(crate) stuck: BTreeMap<End, usize>,
+    pub(crate) stuck: SortedMap<End, usize>,
     /// Ends that are up, with their MTU.
-    pub(crate) open: BTreeMap<End, u32>,
+    pub(crate) open: SortedMap<End, u32>,
     /// All outputs of each mesh, except sends.
     pub(crate) outputs: Vec<Vec<Output>>,
     pub(crate) frames: Vec<(End, Bytes)>,
@@ -80,7 +81,7 @@ pub(crate) struct MeshCluster {
     pub(crate) is_forged: fn(&[u8]) -> bool,
     next_link: u64,
     /// The nodes that have bypassed their own bookkeeping to send something.
-    injectors: BTreeSet<usize>,
+    injectors: SortedSet<usize>,
     self_checks: SelfCheckSchedule,
 }
 
@@ -104,14 +105,14 @@ impl MeshCluster {
             rng: Rng::new([99; 32]),
             outputs: meshes.iter().map(|_| Vec::new()).collect(),
             meshes,
-            opposite: BTreeMap::new(),
-            transit: BTreeMap::new(),
-            stuck: BTreeMap::new(),
-            open: BTreeMap::new(),
+            opposite: SortedMap::new(),
+            transit: SortedMap::new(),
+            stuck: SortedMap::new(),
+            open: SortedMap::new(),
             frames: Vec::new(),
             is_forged: |_| false,
             next_link: 0,
-            injectors: BTreeSet::new(),
+            injectors: SortedSet::new(),
             self_checks: SelfCheckSchedule::new(7),
         }
     }

@@ -15,13 +15,14 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
 use bytes::Bytes;
 
+use crate::collections::SortedMap;
 use crate::link::Fault;
 use crate::time::Time;
 
@@ -80,7 +81,7 @@ pub(super) struct Datagrams {
     timeouts: u32,
     /// The next expected sequence number; all earlier ones have arrived.
     expected: u16,
-    early: BTreeMap<u16, (u8, Bytes)>,
+    early: SortedMap<u16, (u8, Bytes)>,
     frame: Vec<u8>,
     acknowledge_at: Option<Time>,
     unacknowledged: u8,
@@ -117,7 +118,7 @@ impl Datagrams {
             min_round_trip: None,
             timeouts: 0,
             expected: 0,
-            early: BTreeMap::new(),
+            early: SortedMap::new(),
             frame: Vec::new(),
             acknowledge_at: None,
             unacknowledged: 0,

@@ -1,13 +1,13 @@
 //! The persistent form of penalty points and bans. Times are stored as durations, so they do not
 //! depend on the process's clock.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::reputation::{BANNED_AT, CULPRITS, FADES, Host, LONGEST_BAN, Record, Reputation};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::time::Time;
@@ -69,7 +69,7 @@ impl Reputation {
 }
 
 fn add<K: Ord>(
-    records: &mut BTreeMap<K, Record>,
+    records: &mut SortedMap<K, Record>,
     kept: impl IntoIterator<Item = (K, StoredRecord)>,
     now: Time,
     elapsed: Duration,

@@ -4,11 +4,12 @@
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use bytes::Bytes;
 
 use super::broadcast::MessageId;
+use crate::collections::SortedMap;
 
 /// The number of lanes.
 pub(super) const LANES: usize = 5;
@@ -106,7 +107,7 @@ pub(super) struct Lanes {
     /// Allocated only while messages wait, which is rare on most links.
     lanes: Option<Box<[Queue; Lane::COUNT]>>,
     /// Queued broadcasts, and whether they still have to be sent.
-    broadcasts: BTreeMap<MessageId, bool>,
+    broadcasts: SortedMap<MessageId, bool>,
     /// The messages that have overtaken the oldest one in the sync lane.
     overtakes: usize,
 }
@@ -119,7 +120,7 @@ struct Queue {
 
 impl Lanes {
     pub(super) fn new(lane_bytes: usize) -> Self {
-        Self { lane_bytes, lanes: None, broadcasts: BTreeMap::new(), overtakes: 0 }
+        Self { lane_bytes, lanes: None, broadcasts: SortedMap::new(), overtakes: 0 }
     }
 
     pub(super) const fn limit(&mut self, lane_bytes: usize) {
@@ -221,7 +222,7 @@ impl Lanes {
         }
         // An emptied map would keep its root node allocated.
         if self.broadcasts.is_empty() {
-            self.broadcasts = BTreeMap::new();
+            self.broadcasts = SortedMap::new();
         }
         Some(message.packet)
     }

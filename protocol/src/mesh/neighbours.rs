@@ -3,7 +3,6 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -13,6 +12,7 @@ use bytes::Bytes;
 
 use super::CircuitRole;
 use super::packet::{LIST_OVERHEAD_BYTES, Packet, Shorthand};
+use crate::collections::{SortedMap, SortedSet};
 use crate::hooks::{self, Hint};
 use crate::identity::PeerId;
 use crate::link::LinkId;
@@ -77,10 +77,10 @@ impl Neighbourhood {
 /// Links grouped by their peers' neighbourhoods. In a full mesh all are in the same group.
 #[derive(Clone, Debug)]
 pub(super) struct Neighbourhoods {
-    links: BTreeMap<Neighbourhood, BTreeSet<LinkId>>,
+    links: SortedMap<Neighbourhood, SortedSet<LinkId>>,
     /// Caches for each author which links may need a relay. Cleared when a neighbourhood changes or
     /// the cache has [`AUTHORS`] entries.
-    without: BTreeMap<Option<Shorthand>, Vec<LinkId>>,
+    without: SortedMap<Option<Shorthand>, Vec<LinkId>>,
 }
 
 /// Maximum number of authors in that cache.
@@ -88,7 +88,7 @@ pub(super) const AUTHORS: usize = NEIGHBOURS;
 
 impl Neighbourhoods {
     pub(super) const fn new() -> Self {
-        Self { links: BTreeMap::new(), without: BTreeMap::new() }
+        Self { links: SortedMap::new(), without: SortedMap::new() }
     }
 
     /// Adds a link. The returned neighbourhood shares its memory with other links.
@@ -143,14 +143,14 @@ impl Neighbourhoods {
 pub(super) struct Announcement {
     peers: Vec<Shorthand>,
     /// Encoded packets, cached by the number of neighbours that they list.
-    packets: BTreeMap<usize, Bytes>,
+    packets: SortedMap<usize, Bytes>,
 }
 
 impl Announcement {
     pub(super) fn of(peers: impl Iterator<Item = PeerId>, role: Option<CircuitRole>) -> Self {
         let role = role.map(Shorthand::of_role);
-        let peers: BTreeSet<Shorthand> = peers.map(Shorthand::of).chain(role).collect();
-        Self { peers: peers.into_iter().collect(), packets: BTreeMap::new() }
+        let peers: SortedSet<Shorthand> = peers.map(Shorthand::of).chain(role).collect();
+        Self { peers: peers.into_iter().collect(), packets: SortedMap::new() }
     }
 
     /// Whether it lists only this peer.
@@ -182,7 +182,7 @@ pub(super) struct Schedule {
     due: Option<Time>,
     /// Penalised peers, each with whether it is listed until `frozen_until`, regardless of its
     /// links. At most [`MOST_FROZEN`]; further ones are announced like any peer.
-    frozen: BTreeMap<PeerId, bool>,
+    frozen: SortedMap<PeerId, bool>,
     frozen_until: Option<Time>,
 }
 
@@ -196,7 +196,7 @@ const MOST_FROZEN: usize = 64;
 
 impl Schedule {
     pub(super) const fn new(interval: Duration) -> Self {
-        Self { interval, last: None, due: None, frozen: BTreeMap::new(), frozen_until: None }
+        Self { interval, last: None, due: None, frozen: SortedMap::new(), frozen_until: None }
     }
 
     /// Records that a neighbour was added or removed.

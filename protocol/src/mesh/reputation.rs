@@ -8,7 +8,6 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 use core::cmp::Ordering;
 use core::fmt;
@@ -17,6 +16,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::access::Access;
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::link::{Endpoint, Fault, Response};
 use crate::time::Time;
@@ -137,13 +137,13 @@ pub(super) struct Record {
 #[derive(Clone, Debug)]
 pub(super) struct Reputation {
     access: Access,
-    pub(super) peers: BTreeMap<PeerId, Record>,
-    pub(super) hosts: BTreeMap<Host, Record>,
+    pub(super) peers: SortedMap<PeerId, Record>,
+    pub(super) hosts: SortedMap<Host, Record>,
 }
 
 impl Reputation {
     pub(super) const fn new(access: Access) -> Self {
-        Self { access, peers: BTreeMap::new(), hosts: BTreeMap::new() }
+        Self { access, peers: SortedMap::new(), hosts: SortedMap::new() }
     }
 
     /// Records a fault and returns the response. `peer` is the identity that is provably
@@ -234,7 +234,7 @@ const fn weight(fault: Fault) -> (u32, u32) {
 
 /// Adds points. If they reach [`BANNED_AT`] and `may_ban` is set, returns the ban's duration.
 fn count<K: Ord + Clone>(
-    records: &mut BTreeMap<K, Record>,
+    records: &mut SortedMap<K, Record>,
     now: Time,
     culprit: &K,
     points: u32,
@@ -259,7 +259,7 @@ fn count<K: Ord + Clone>(
     Some(ban)
 }
 
-fn make_room<K: Ord + Clone>(records: &mut BTreeMap<K, Record>, now: Time) {
+fn make_room<K: Ord + Clone>(records: &mut SortedMap<K, Record>, now: Time) {
     if records.len() < CULPRITS {
         return;
     }

@@ -3,18 +3,18 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::link::{Due, Link};
 use super::{Config, Lane, Mesh};
+use crate::collections::SortedSet;
 use crate::link::{CloseReason, LinkId};
 use crate::time::Time;
 
 /// When to check each link: at its deadline, or earlier if traffic has postponed that since.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
-    checks: BTreeSet<(Time, LinkId)>,
+    checks: SortedSet<(Time, LinkId)>,
     /// The time of the first check, which every event reads several times.
     first: Option<Time>,
 }

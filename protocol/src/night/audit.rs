@@ -5,7 +5,6 @@
 //! [`Audit::wanted_roll`] names. The audit may run ahead of the record, so the scores go on while the
 //! host is away.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -14,6 +13,7 @@ use super::tournament::MAX_PLAYERS;
 use super::{
     Alarm, Award, Check, Claim, Dossier, Record, Roll, Ruling, RulingKind, Stage, Story, Tournament,
 };
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::wire::Hash;
 
@@ -45,12 +45,12 @@ impl Report {
 pub struct Audit {
     dossier: Dossier,
     /// The verified rolls, by round.
-    rolls: BTreeMap<u64, Roll>,
+    rolls: SortedMap<u64, Roll>,
     /// The result of scoring `rolls` under the latest record.
     own: Tournament,
     story: Story,
     /// The players whose bets did not count for lack of an entry, each with the first such roll.
-    unlisted: BTreeMap<PeerId, u64>,
+    unlisted: SortedMap<PeerId, u64>,
     comparison: Comparison,
     /// The differences in the latest comparison that was possible.
     differences: Vec<Alarm>,
@@ -80,9 +80,9 @@ impl Audit {
         let mut audit = Self {
             own: before_first_roll(&dossier),
             story: Story::default(),
-            unlisted: BTreeMap::new(),
+            unlisted: SortedMap::new(),
             dossier,
-            rolls: BTreeMap::new(),
+            rolls: SortedMap::new(),
             comparison: Comparison::Pending,
             differences: Vec::new(),
             round,
@@ -392,7 +392,7 @@ fn before_first_roll(dossier: &Dossier) -> Tournament {
 
 fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {
     let signed = record.as_signed().scores;
-    let players = BTreeSet::from_iter(signed.keys().chain(own.scores.keys()));
+    let players = SortedSet::from_iter(signed.keys().chain(own.scores.keys()));
     let wrong = players.into_iter().filter_map(|player| {
         let (signed, computed) = (signed.get(player).copied(), own.scores.get(player).copied());
         if signed == computed {

@@ -4,7 +4,7 @@
 //! each tournament.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -13,6 +13,7 @@ use super::{
     Alarm, Audit, Dossier, NightId, NightProof, NightView, ProofError, Report, Roll, Stage, Story,
 };
 use crate::chain::{Genesis, TableId};
+use crate::collections::SortedMap;
 use crate::craps::Round;
 use crate::identity::PeerId;
 use crate::receipt::Receipt;
@@ -100,7 +101,7 @@ pub enum GuestStep {
 #[derive(Clone, Debug, Default)]
 pub struct NightGuest {
     keeps_receipts: bool,
-    nights: BTreeMap<NightId, Followed>,
+    nights: SortedMap<NightId, Followed>,
     latest: Option<ChainNight>,
     round: Option<(TableId, Round)>,
     /// The rolls from an earlier visit, until their night has an audit.
@@ -119,7 +120,7 @@ struct Followed {
     /// A final verdict from an earlier run, which stands in for the audit.
     settled: Option<Report>,
     /// The verified receipts, by round, and whether the audit has had each.
-    receipts: BTreeMap<u64, (Box<Receipt>, bool)>,
+    receipts: SortedMap<u64, (Box<Receipt>, bool)>,
     is_exporting: bool,
     /// The roll that is being fetched.
     fetching: Option<u64>,

@@ -1,10 +1,9 @@
 //! A night's plan: its goal, limit on re-buys and breaks, and all else that its record tells guests.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 
 use super::{NightResults, Tournament};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 
 /// The chat message with which a seated player asks for a break.
@@ -23,9 +22,9 @@ pub struct NightView {
     /// The inputs of the places.
     pub results: NightResults,
     /// The members who are the host's bots.
-    pub bots: BTreeSet<PeerId>,
+    pub bots: SortedSet<PeerId>,
     /// The members who have bet on some night, and whose overall winnings do not show it.
-    pub season_bettors: BTreeSet<PeerId>,
+    pub season_bettors: SortedSet<PeerId>,
     /// How far block time was ahead of the host's clock when the night started.
     pub lead_ms: u64,
 }
@@ -53,35 +52,35 @@ pub struct NightPlan {
     pub lobby: bool,
     /// The members who have come to the lobby.
     #[serde(default)]
-    pub arrivals: BTreeSet<PeerId>,
+    pub arrivals: SortedSet<PeerId>,
     /// The number of chips to which the host tops up every member, in a rematch with equal chips.
     pub equal_chips: Option<u64>,
     /// The part of `equal_chips` that each member already had. For the limit on re-buys, it counts
     /// as bought in.
     #[serde(default)]
-    pub brought: BTreeMap<PeerId, u64>,
+    pub brought: SortedMap<PeerId, u64>,
     /// The terms and scores, if the night is a tournament.
     #[serde(default, with = "only_in_json")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<Tournament>"))]
     pub tournament: Option<Tournament>,
     /// Tonight's players who have lost their connection to the host.
     #[serde(default)]
-    pub offline: BTreeSet<PeerId>,
+    pub offline: SortedSet<PeerId>,
     /// The players whom the host removes once their stake has had its come-out roll.
     #[serde(default)]
-    pub leaving: BTreeSet<PeerId>,
+    pub leaving: SortedSet<PeerId>,
     /// The number of each player's colour, from 0. It stays for the whole night.
     #[serde(default)]
-    pub colours: BTreeMap<PeerId, u8>,
+    pub colours: SortedMap<PeerId, u8>,
     /// The number of tournaments that each member has won in the last 100 nights.
     #[serde(default)]
-    pub wins: BTreeMap<PeerId, u32>,
+    pub wins: SortedMap<PeerId, u32>,
     /// The winners of the latest finished tournament.
     #[serde(default)]
-    pub holders: BTreeSet<PeerId>,
+    pub holders: SortedSet<PeerId>,
     /// The players who have asked for a rematch since the table closed.
     #[serde(default)]
-    pub rematch: BTreeSet<PeerId>,
+    pub rematch: SortedSet<PeerId>,
     /// The block time at which the host's program was stopped; `None` once it runs again.
     #[serde(default)]
     pub stopped_ms: Option<u64>,
@@ -141,7 +140,7 @@ pub struct NextBreak {
     /// The first round in which anybody may ask.
     pub round: u64,
     /// The time from which each player who has had a break may ask again.
-    pub players: BTreeMap<PeerId, u64>,
+    pub players: SortedMap<PeerId, u64>,
 }
 
 /// Whether a line in a table's chat is a request to the host's program, which screens do not show.

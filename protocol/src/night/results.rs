@@ -1,11 +1,10 @@
 //! A night's results that the chain does not show: who has bet, who was late, and the scores.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 
 use super::Tournament;
 use super::plan::only_in_json;
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 
 /// The inputs of a night's [standings](super::standings), beside the chain's.
@@ -14,18 +13,18 @@ pub struct NightResults {
     /// The start of the night, which identifies it.
     pub started_ms: u64,
     /// The players who had a bet decided.
-    pub bettors: BTreeSet<PeerId>,
+    pub bettors: SortedSet<PeerId>,
     /// The night's players and their buy-ins when the table closed.
-    pub closed: Option<BTreeMap<PeerId, u64>>,
+    pub closed: Option<SortedMap<PeerId, u64>>,
     /// Their net winnings then, which the chain drops if the host forgets a member.
     #[serde(default)]
-    pub nets: BTreeMap<PeerId, i64>,
+    pub nets: SortedMap<PeerId, i64>,
     /// The players who bet in time for a place, once the last counted roll is over.
     #[serde(default)]
-    pub contenders: Option<BTreeSet<PeerId>>,
+    pub contenders: Option<SortedSet<PeerId>>,
     /// The chips that players got from outside the game, until the table closed.
     #[serde(default)]
-    pub received: BTreeMap<PeerId, u64>,
+    pub received: SortedMap<PeerId, u64>,
     /// The terms and scores, if the night is a tournament.
     #[serde(default, with = "only_in_json")]
     pub tournament: Option<Tournament>,

@@ -12,12 +12,13 @@ mod story;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
+
+use crate::collections::{SortedMap, SortedSet};
 
 pub use self::awards::{Award, AwardKind};
 pub use self::fair::{fair_rules, has_fair_limits};
@@ -51,7 +52,7 @@ pub struct Tournament {
     /// The table's round of the first roll that the scores lack.
     pub next_roll: Option<u64>,
     /// The players who have entered.
-    pub scores: BTreeMap<PeerId, Score>,
+    pub scores: SortedMap<PeerId, Score>,
     /// Whether it has the fair terms: limits on the bets, a latecomer's start that ignores the other
     /// scores, and a roll-off between equal scores. Only a tournament that began under 0.8.0 or
     /// earlier can lack them.
@@ -65,8 +66,8 @@ pub struct Tournament {
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub has_ended: bool,
     /// The keys of the players who are banned from the table, and so get no place.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub banned: BTreeSet<PeerId>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    pub banned: SortedSet<PeerId>,
     /// The hash of the scored rolls, in hexadecimal. It also decides a roll-off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rolls_hash: Option<String>,
@@ -77,8 +78,8 @@ pub struct Tournament {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     admissions: Vec<Admission>,
     /// The rolls that do not count, as stored by 0.8.0.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    lost_rolls: BTreeSet<u64>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    lost_rolls: SortedSet<u64>,
 }
 
 /// One player's result in a [`Tournament`].
@@ -127,15 +128,15 @@ impl Tournament {
             come_outs: terms.come_outs,
             played: 0,
             next_roll: Some(terms.first_roll),
-            scores: BTreeMap::new(),
+            scores: SortedMap::new(),
             is_fair: terms.is_fair,
             has_entry_list: terms.has_entry_list,
             has_ended: false,
-            banned: BTreeSet::new(),
+            banned: SortedSet::new(),
             rolls_hash: None,
             freed: Vec::new(),
             admissions: Vec::new(),
-            lost_rolls: BTreeSet::new(),
+            lost_rolls: SortedSet::new(),
         }
     }
 
@@ -263,7 +264,7 @@ impl Tournament {
         ]
     }
 
-    fn score_roll(&mut self, turns: &BTreeMap<PeerId, Turn>, is_come_out: bool) {
+    fn score_roll(&mut self, turns: &SortedMap<PeerId, Turn>, is_come_out: bool) {
         // A player who enters during a point has missed its come-out too.
         let entry = self.entry(self.played + u32::from(!is_come_out));
         for key in turns.keys() {

@@ -1,7 +1,6 @@
 //! [`Node`]: the interface between a driver and a node of any [`Role`].
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut};
 use core::time::Duration;
@@ -14,6 +13,7 @@ use super::relay::Relay;
 use super::role::{Role, Setup};
 use crate::chain::{SignedTransaction, TransactionId};
 use crate::chat::{Line, Room};
+use crate::collections::SortedMap;
 use crate::consensus::halt::Halt;
 use crate::event::{Action, Command, CommandError, CommandId, Endpoint, Event, Record};
 use crate::hooks;
@@ -166,7 +166,7 @@ impl<R: Role + ?Sized> Node<R> {
     /// Returns the other validators, with the endpoints that each announced on its open links. A
     /// driver stores them and reports them as [`Event::Discovered`] after a restart, except for the
     /// page endpoints, which are for tickets. A relay knows no validators.
-    pub fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+    pub fn validator_endpoints(&self) -> SortedMap<PeerId, Vec<Endpoint>> {
         self.0.validator_endpoints()
     }
 

@@ -2,7 +2,6 @@
 #![cfg_attr(not(feature = "simulation"), expect(private_interfaces, reason = "it is sealed"))]
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::iter;
 
@@ -13,6 +12,7 @@ use super::light::Light;
 use super::relay::Relay;
 use crate::chain::{SignedTransaction, TransactionId};
 use crate::chat::{Line, Room};
+use crate::collections::SortedMap;
 use crate::consensus::halt::Halt;
 use crate::event::{Action, Command, CommandError, CommandId, Endpoint, Event};
 use crate::identity::{PeerId, SignatureError};
@@ -40,8 +40,8 @@ pub trait Machine {
     fn neighbour_heights(&self) -> NeighbourHeights {
         NeighbourHeights::default()
     }
-    fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
-        BTreeMap::new()
+    fn validator_endpoints(&self) -> SortedMap<PeerId, Vec<Endpoint>> {
+        SortedMap::new()
     }
     fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
         Vec::new()
@@ -91,7 +91,7 @@ macro_rules! forward_to_own_methods {
             fn neighbour_heights(&self) -> NeighbourHeights {
                 self.neighbour_heights()
             }
-            fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+            fn validator_endpoints(&self) -> SortedMap<PeerId, Vec<Endpoint>> {
                 self.validator_endpoints()
             }
             fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {

@@ -1,6 +1,6 @@
 //! Fetches a network's genesis, which a node needs before it can start.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::common::introduction::{Introduction, OutdatedKeyError};
 use super::common::mesh_io::{FromMesh, FromPeer, mesh_input};
 use crate::chain::{Genesis, GenesisError};
+use crate::collections::SortedMap;
 use crate::event::{Action, Event, LinkId, Notice};
 use crate::identity::{Keypair, NetworkId, ProofOfWork};
 use crate::keyring::NetworkKey;
@@ -29,7 +30,7 @@ pub struct Newcomer {
     key: Option<NetworkKey>,
     keypair: Keypair,
     mesh: Mesh,
-    introductions: BTreeMap<LinkId, Introduction>,
+    introductions: SortedMap<LinkId, Introduction>,
     /// When to repeat the request, once a relay has been asked.
     retry_at: Option<Time>,
     result: Option<Result<Genesis, NewcomerError>>,
@@ -68,7 +69,7 @@ impl Newcomer {
             key,
             keypair,
             mesh: Mesh::new(identity, Rng::new(seed), config),
-            introductions: BTreeMap::new(),
+            introductions: SortedMap::new(),
             retry_at: None,
             result: None,
             actions: VecDeque::new(),

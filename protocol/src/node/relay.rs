@@ -12,7 +12,7 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -23,6 +23,7 @@ use super::common::mesh_io::{FromMesh, FromPeer, mesh_input};
 use super::common::own::Own;
 use super::common::packet::Packet;
 use super::common::status::{DiceStatus, RelayStatus, Status};
+use crate::collections::SortedSet;
 use crate::event::{Action, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, NetworkId, PeerId};
 use crate::mesh::direct::{self, DirectMessages};
@@ -99,7 +100,7 @@ pub struct Relay {
     gossip_budgets: Buckets<LinkId>,
     circuit_budgets: Buckets<LinkId>,
     /// The links whose peers have asked for the genesis.
-    newcomers: BTreeSet<LinkId>,
+    newcomers: SortedSet<LinkId>,
     rng: Rng,
     carried: u64,
     refused: u64,
@@ -128,7 +129,7 @@ impl Relay {
             direct: DirectMessages::new(now, author, rng.fork("post")),
             gossip_budgets: Buckets::new(GOSSIP_RATE, MAX_LINKS),
             circuit_budgets: Buckets::new(CIRCUIT_RATE, MAX_LINKS),
-            newcomers: BTreeSet::new(),
+            newcomers: SortedSet::new(),
             rng: rng.fork("introductions"),
             carried: 0,
             refused: 0,

@@ -1,12 +1,12 @@
 //! The roll history of a chain, derived from the throws and coins in its blocks.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::rolls::throw;
 use crate::beacon::CoinId;
 use crate::block::{Header, View};
 use crate::chain::{Body, PENDING_ROLLS, TableId};
+use crate::collections::SortedMap;
 use crate::craps::{Dice, Round};
 use crate::wire::Hash;
 
@@ -17,15 +17,15 @@ pub struct History {
     /// Whether the history starts at the first block.
     whole: bool,
     /// The versions of the chain's dice keys, by their hashes.
-    keys: BTreeMap<Hash, u32>,
+    keys: SortedMap<Hash, u32>,
     /// The active dice key after the previous block; the next block's rolls use it.
     in_force: Hash,
     /// Rolls without a coin, oldest first; at most [`PENDING_ROLLS`], evicting the oldest.
     pending: Vec<UnsettledRoll>,
     /// The newest roll of each table: one entry for each table that was ever rolled.
-    newest: BTreeMap<TableId, Round>,
+    newest: SortedMap<TableId, Round>,
     /// The views of those that are not settled, even if their dice key is unknown.
-    rolling: BTreeMap<TableId, View>,
+    rolling: SortedMap<TableId, View>,
 }
 
 /// A roll that waits for its coin.

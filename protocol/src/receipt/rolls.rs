@@ -1,7 +1,7 @@
 //! Proof data for a node's recent rolls. A roll's state is overwritten as soon as the next block
 //! is finalized, so its Merkle proofs are built when its own block is finalized.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -16,6 +16,7 @@ use crate::chain::{
     Body, Item, Leaves, Operation, Proof, Reconfiguration, State, StateEntry, StateKey, StateProof,
     TableEntry, TableId,
 };
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::{Decided, Finalization};
 use crate::craps::{Dice, Phase, Round, Rules, Settlement};
 use crate::hooks;
@@ -40,13 +41,13 @@ const COINS: usize = 64;
 #[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Rolls {
     /// The validators of the current epoch, and of earlier epochs with cached rolls.
-    validators: BTreeMap<Epoch, List<PeerId, { limits::VALIDATORS }>>,
+    validators: SortedMap<Epoch, List<PeerId, { limits::VALIDATORS }>>,
     /// The ends of earlier epochs.
     ends: Arc<[Decided]>,
-    kept: BTreeMap<(TableId, Round), CachedRoll>,
+    kept: SortedMap<(TableId, Round), CachedRoll>,
     order: VecDeque<(TableId, Round)>,
     /// The cached rolls that have no coin yet, by the view of that coin.
-    awaited: BTreeSet<(View, (TableId, Round))>,
+    awaited: SortedSet<(View, (TableId, Round))>,
     bytes: usize,
     /// Older rolls that the driver has read from its blocks, oldest addition first.
     recalled: VecDeque<Material>,
@@ -122,9 +123,9 @@ pub enum BuildReceiptError {
 impl Rolls {
     /// Creates an empty cache for a network with these genesis validators.
     pub fn new(validators: List<PeerId, { limits::VALIDATORS }>) -> Self {
-        let (kept, order) = (BTreeMap::new(), VecDeque::new());
+        let (kept, order) = (SortedMap::new(), VecDeque::new());
         let validators = [(Epoch(0), validators)].into();
-        let awaited = BTreeSet::new();
+        let awaited = SortedSet::new();
         Self {
             validators,
             ends: [].into(),
@@ -152,7 +153,7 @@ impl Rolls {
                 self.follow(header, end.finalization.as_ref());
             }
         }
-        let kept: BTreeSet<Epoch> = self.kept.values().map(|kept| kept.header.epoch).collect();
+        let kept: SortedSet<Epoch> = self.kept.values().map(|kept| kept.header.epoch).collect();
         self.validators.retain(|epoch, _| kept.contains(epoch));
         self.validators.insert(epoch, peers);
     }
@@ -189,7 +190,7 @@ impl Rolls {
             return None;
         }
         let body = Body::decode_executed(body).expect("a final block was executed here");
-        let (leaves, mut dice_keys) = (body.to_leaves(), BTreeMap::new());
+        let (leaves, mut dice_keys) = (body.to_leaves(), SortedMap::new());
         let finalization = finalization.map(hooks::copy);
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
@@ -250,7 +251,7 @@ impl Rolls {
         id: TableId,
         throw: (Throw, Proof),
         state: &'a State,
-        dice_keys: &mut BTreeMap<StateKey, (&'a StateEntry, StateProof)>,
+        dice_keys: &mut SortedMap<StateKey, (&'a StateEntry, StateProof)>,
     ) {
         let table = state.table(id).expect("a roll's table exists");
         let roll = (id, table.table.round());
@@ -459,7 +460,7 @@ impl Material {
     /// shares. `coins` caches the newest coins, which the rolls of a block share.
     pub(crate) fn accepted_receipt(
         self,
-        coins: &mut BTreeMap<(Epoch, View), Coin>,
+        coins: &mut SortedMap<(Epoch, View), Coin>,
     ) -> Result<Receipt, BuildReceiptError> {
         let Header { network, epoch, view, .. } = self.header;
         self.build(|proof, key| {

@@ -1,7 +1,6 @@
 //! Offline verification of a receipt against a trust anchor.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -13,6 +12,7 @@ use super::{Receipt, Throw, payouts, settle};
 use crate::beacon::{Coin, CoinProofError, DiceKeyError, threshold};
 use crate::block::{Commitments, Header, ValidatorIndex};
 use crate::chain::{AuthenticationError, Genesis, Item, Operation, StateEntry, StateKey, TableId};
+use crate::collections::SortedSet;
 use crate::consensus::{Decided, ValidatorSet};
 use crate::craps::{Dice, Phase, RollTicket, Round, Settlement};
 use crate::hooks;
@@ -309,7 +309,7 @@ impl Check<'_> {
         if commitments.validators != trusted {
             return Err(FailureReason::NotTheTrusted);
         }
-        let distinct: BTreeSet<&PeerId> = listed.iter().collect();
+        let distinct: SortedSet<&PeerId> = listed.iter().collect();
         let is_a_set = !listed.is_empty() && distinct.len() == listed.len();
         if !is_a_set || Commitments::hash_of_validators(&listed) != commitments.validators {
             return Err(FailureReason::NotTheListed);

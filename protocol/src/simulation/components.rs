@@ -1,13 +1,13 @@
 //! Access to the parts of a node that are private to this crate, so that a simulator can test each
 //! one alone.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use crate::block::{BlockHash, Height};
 use crate::chain::{Chain, Evicted, MempoolError, Rejection, TransactionId, VerifiedTransaction};
+use crate::collections::SortedSet;
 use crate::consensus::ValidatorSet;
 use crate::identity::{Context, Keypair, PeerId};
 use crate::keyring::{Endorsed, Envelope, Keyring, Opened, Pending, RotationError, StoredKeys};
@@ -96,7 +96,7 @@ impl MemberKeys {
         &mut self,
         now: Time,
         rng: &mut Rng,
-        members: &BTreeSet<PeerId>,
+        members: &SortedSet<PeerId>,
     ) -> Result<Endorsed, RotationError> {
         self.propose_at(now, rng, members, Height(0))
     }
@@ -106,7 +106,7 @@ impl MemberKeys {
         &mut self,
         now: Time,
         rng: &mut Rng,
-        members: &BTreeSet<PeerId>,
+        members: &SortedSet<PeerId>,
         height: Height,
     ) -> Result<Endorsed, RotationError> {
         Ok(self.0.propose(now, rng, members, height)?.0)

@@ -1,7 +1,6 @@
 //! Evaluates the notation of `docs/hashes.md`, without any code of BitCraps.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use chacha20poly1305::ChaCha20Poly1305;
 use chacha20poly1305::aead::{Aead as _, KeyInit as _, Payload};
 use curve25519_dalek::constants::RISTRETTO_BASEPOINT_POINT;
@@ -12,7 +11,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use crate::vectors::literal;
 
-pub(crate) type Values = BTreeMap<&'static str, Value>;
+pub(crate) type Values = SortedMap<&'static str, Value>;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Value {

@@ -1,8 +1,7 @@
 //! Certificates that fall just short of a quorum, for statements of a hostile node's choice.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::{Header, ValidatorIndex, View};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{
     Block, Decided, Finalization, Notarization, Nullification, Statement, Vote,
 };
@@ -58,7 +57,8 @@ impl Forger {
         let (quorum, own) = (self.quorum, self.sign(statement));
         let heard: Vec<Vote> = heard.iter().filter_map(vote_of).collect();
         let is_real = |vote: &&Vote| vote.voter != own.voter && agree(&vote.statement, &statement);
-        let real: BTreeMap<_, _> = heard.iter().filter(is_real).map(|it| (it.voter, *it)).collect();
+        let real: SortedMap<_, _> =
+            heard.iter().filter(is_real).map(|it| (it.voter, *it)).collect();
         let all = self.member.map(|_| own).into_iter().chain(real.into_values());
         let mut votes: Vec<Vote> = all.take(quorum - 1).collect();
         let is_missing = |index: &ValidatorIndex| votes.iter().all(|vote| vote.voter != *index);

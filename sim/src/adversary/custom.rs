@@ -1,8 +1,8 @@
 //! The API through which a [custom strategy](crate::extension::CustomStrategy) controls a hostile node.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Statement, Vote};
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::PeerId;
@@ -32,7 +32,7 @@ pub struct Attacker<'a> {
 pub(super) struct Timers {
     has_started: bool,
     /// Deadlines and tokens.
-    pending: BTreeSet<(Time, u64)>,
+    pending: SortedSet<(Time, u64)>,
 }
 
 impl Attacker<'_> {

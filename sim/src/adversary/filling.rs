@@ -2,13 +2,12 @@
 //! executor and keeps all that it accepts. With a correct core the block is valid; with a missing
 //! guard it holds the illegal entry, has the matching commitments, and becomes final.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::beacon::CoinProof;
 use bitcraps_protocol::beacon::generation::SignedRecord;
 use bitcraps_protocol::chain::{
     BlockError, Body, OPEN_TABLES_PER_ACCOUNT, Operation, SignedTransaction, TableId,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::craps::{Chips, Table};
 use bitcraps_protocol::identity::Keypair;
@@ -38,7 +37,7 @@ pub(super) struct Filling {
     transactions: Vec<SignedTransaction>,
     rolls: Vec<TableId>,
     /// One entry for each reason, with the number of accepted entries of its kind before it.
-    pub(super) rejected: BTreeMap<String, (usize, Entry)>,
+    pub(super) rejected: SortedMap<String, (usize, Entry)>,
 }
 
 /// An entry of a body.

@@ -42,13 +42,14 @@ mod twins;
 mod unlimited;
 mod urgency;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::beacon::CoinProof;
 use bitcraps_protocol::beacon::generation::Participant;
 use bitcraps_protocol::block::{BlockHash, View};
 use bitcraps_protocol::chain::{Nonce, State};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{
     Action, Command, CommandError, CommandId, Event, LinkId, Notice, Record,
 };
@@ -173,11 +174,11 @@ pub struct Hostile {
     keeps_shares: bool,
     scenario: Option<Scenario>,
     /// The peers that receive each twin's messages, by view.
-    rounds: BTreeMap<View, Round>,
+    rounds: SortedMap<View, Round>,
     rng: Rng,
-    links: BTreeMap<LinkId, PeerId>,
+    links: SortedMap<LinkId, PeerId>,
     history: VecDeque<Packet>,
-    waiting: BTreeMap<(Time, u64), Outgoing>,
+    waiting: SortedMap<(Time, u64), Outgoing>,
     /// The message that waits until the honest validators almost time out.
     held: Option<Held>,
     /// Its pending transactions that only start view timers, and the last view that it has seen.
@@ -189,7 +190,7 @@ pub struct Hostile {
     /// Its key, if it takes part in key generation instead of the inner node.
     makes_keys: Option<Keypair>,
     /// Its key generation state, by epoch.
-    participants: BTreeMap<Epoch, Participant>,
+    participants: SortedMap<Epoch, Participant>,
     /// Set if it deals in order to strand rolls.
     stranding: Option<Stranding>,
     /// Draws the rules that it announces to each peer, if it lies about them.
@@ -221,7 +222,7 @@ pub struct Hostile {
     stuffed_blocks: u32,
     /// In how many blocks its executor has rejected an entry, by reason; the maximum once it has
     /// proposed such a block.
-    chances: BTreeMap<String, u32>,
+    chances: SortedMap<String, u32>,
     /// A coin that is on the chain already.
     old_coin: Option<CoinProof>,
     /// Whether a few coins exceed the work limit of a block.
@@ -241,7 +242,7 @@ pub struct Hostile {
     turn: Turn,
     urgency: Urgency,
     /// Number of hostile actions, by strategy and kind.
-    followed: BTreeMap<(&'static str, &'static str), u64>,
+    followed: SortedMap<(&'static str, &'static str), u64>,
 }
 
 impl Hostile {
@@ -315,7 +316,7 @@ impl Hostile {
             is_silent: strategies.is_empty() && scenario.is_none() && !is_player,
             keeps_shares: false,
             scenario,
-            rounds: BTreeMap::new(),
+            rounds: SortedMap::new(),
             extensions: Extensions::default(),
             custom_rng: rng.fork("custom"),
             custom_timers: custom::Timers::default(),
@@ -323,16 +324,16 @@ impl Hostile {
                 .filter(|_| is_player && !is_private)
                 .map(|flood| (flood, 0)),
             rng,
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             history: VecDeque::new(),
-            waiting: BTreeMap::new(),
+            waiting: SortedMap::new(),
             held: None,
             demand: Vec::new(),
             demand_view: View(0),
             sequence: 0,
             attempt: Attempt(128),
             makes_keys: deals.then_some(parts.keypair),
-            participants: BTreeMap::new(),
+            participants: SortedMap::new(),
             stranding: None,
             false_greetings: None,
             works_at: now + WORK_PAUSE,
@@ -348,7 +349,7 @@ impl Hostile {
             forges_at: now,
             forgeries: 0,
             stuffed_blocks: 0,
-            chances: BTreeMap::new(),
+            chances: SortedMap::new(),
             old_coin: None,
             has_small_blocks: simulation.flaws.is_scaled(LimitGroup::BlockWork),
             offered: None,
@@ -357,7 +358,7 @@ impl Hostile {
             following: TWINS,
             turn: Turn::default(),
             urgency: Urgency::of_rare_chances(if is_urgent { &strategies } else { &[] }),
-            followed: BTreeMap::new(),
+            followed: SortedMap::new(),
             simulation,
         })
     }
@@ -476,7 +477,7 @@ impl Hostile {
     }
 
     /// Returns and resets the number of hostile actions, by strategy and kind.
-    pub fn take_followed(&mut self) -> BTreeMap<(&'static str, &'static str), u64> {
+    pub fn take_followed(&mut self) -> SortedMap<(&'static str, &'static str), u64> {
         std::mem::take(&mut self.followed)
     }
 

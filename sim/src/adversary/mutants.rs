@@ -1,12 +1,12 @@
 //! The generic adversary: any message with one field changed. Hashes and the node's own signatures
 //! are then computed again, so that only the guard for that field can reject the message.
 
-use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use bitcraps_protocol::beacon::generation::{Record, SignedRecord};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{PartAnswer, SignedTransaction};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Message, Vote};
 use bitcraps_protocol::identity::{Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature};
 use bitcraps_protocol::keyring::Endorsed;
@@ -186,7 +186,7 @@ impl Forger {
     /// endorses it: once, repeatedly, or under every validator's index.
     pub(super) fn rotation(&self, version: u32, rng: &mut Rng) -> Option<Endorsed> {
         let members = self.validators.indexes().filter_map(|index| self.validators.peer(index));
-        let members: BTreeSet<PeerId> = members.collect();
+        let members: SortedSet<PeerId> = members.collect();
         let copies: Vec<_> = members.into_iter().map(|it| (it, [0_u8; 32], [0_u8; 16])).collect();
         let rotation = (version, rng.bytes32(), copies);
         let id = Hash::of("bitcraps 2026 network key rotation id", &rotation);

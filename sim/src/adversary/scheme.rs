@@ -46,9 +46,8 @@ fn lacks_one(at: &Progress) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use bitcraps_protocol::block::ValidatorIndex;
+    use bitcraps_protocol::collections::SortedSet;
     use bitcraps_protocol::consensus::Demand;
 
     use super::*;
@@ -59,7 +58,7 @@ mod tests {
             leader: ValidatorIndex(2),
             proposed: true,
             notarize: (0..votes).map(ValidatorIndex).collect(),
-            nullify: BTreeSet::new(),
+            nullify: SortedSet::new(),
             finalize: None,
             quorum: 3,
             demand: Demand::default(),

@@ -3,11 +3,10 @@
 //! claims not to support the rules that could redraw the rolls, and gives light nodes the receipts
 //! of coins that only it knows.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::beacon::{CoinId, DiceKeyId, ShareSecret};
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{PendingRoll, TableId, rules};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Found, Query, Response};
@@ -28,12 +27,12 @@ pub(super) struct Stranding {
     pub(super) victim: PeerId,
     /// The rules that its greeting announces.
     rules: u32,
-    secrets: BTreeMap<DiceKeyId, ShareSecret>,
+    secrets: SortedMap<DiceKeyId, ShareSecret>,
     /// The choice for each view with a pending roll.
-    choices: BTreeMap<View, u32>,
-    released: BTreeSet<View>,
+    choices: SortedMap<View, u32>,
+    released: SortedSet<View>,
     /// The receipts of stranded rolls, which a redraw makes void; `None` if shares are missing.
-    receipts: BTreeMap<(TableId, Round), Option<Receipt>>,
+    receipts: SortedMap<(TableId, Round), Option<Receipt>>,
 }
 
 /// When a share of a coin is released, and to whom.
@@ -84,10 +83,10 @@ impl Hostile {
         self.stranding = Some(Stranding {
             victim,
             rules: first_rules.max(rules::RECONFIGURATION),
-            secrets: BTreeMap::new(),
-            choices: BTreeMap::new(),
-            released: BTreeSet::new(),
-            receipts: BTreeMap::new(),
+            secrets: SortedMap::new(),
+            choices: SortedMap::new(),
+            released: SortedSet::new(),
+            receipts: SortedMap::new(),
         });
     }
 

@@ -532,7 +532,7 @@ pub fn playable() -> impl Iterator<Item = &'static Strategy> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+    use bitcraps_protocol::collections::SortedSet;
 
     use super::*;
     use crate::config::{DiceKeySource, RunConfig, Workload};
@@ -568,7 +568,7 @@ mod tests {
         assert!(numbers.is_sorted());
         numbers.dedup();
         assert_eq!(numbers, (1..=44).collect::<Vec<u8>>());
-        let names: BTreeSet<_> = all_strategies().map(|strategy| strategy.name).collect();
+        let names: SortedSet<_> = all_strategies().map(|strategy| strategy.name).collect();
         assert_eq!(names.len(), all_strategies().count());
         assert!(STRATEGIES.iter().all(|strategy| named(strategy.name).is_some()));
         assert!(!STRATEGIES.iter().any(|it| matches!(it.how, Absent(_))), "each can be tried");

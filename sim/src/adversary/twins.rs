@@ -2,8 +2,7 @@
 //! 2021). In each view a scenario selects the peers that each twin reaches. This alone covers
 //! equivocation, double votes, amnesia and hidden certificates.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{self, Signatures};
 use serde::{Deserialize, Serialize};
@@ -52,7 +51,7 @@ const CELLS: u64 = 4;
 pub fn scenarios(neighbours: u32, rounds: u32, most: usize) -> Vec<Vec<Round>> {
     let columns = CELLS.pow(rounds);
     // A scenario is a multiset of columns, one for each neighbour: what it hears, view by view.
-    let mut found = BTreeSet::new();
+    let mut found = SortedSet::new();
     if multisets(columns, neighbours) <= 2 * most as u128 {
         let mut hears = vec![0; neighbours as usize];
         loop {
@@ -172,7 +171,7 @@ mod tests {
     fn a_sample_is_as_large_as_asked_for_and_has_no_scenario_twice() {
         let sample = scenarios(3, 3, 100);
         assert_eq!(sample.len(), 100);
-        let distinct: BTreeSet<_> = sample.iter().collect();
+        let distinct: SortedSet<_> = sample.iter().collect();
         assert_eq!(distinct.len(), sample.len());
     }
 }

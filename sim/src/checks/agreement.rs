@@ -2,9 +2,8 @@
 //! after restarts; each block has the previous one as its parent; and no block is final that a
 //! quorum has promised not to finalize.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{BlockHash, Closing, Header, Height, View};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::{Epoch, NetworkId};
 
 use super::{Check, Known, Verdict};
@@ -16,7 +15,7 @@ pub(super) struct Agreement {
     /// Newest final height of each node.
     newest: Vec<Height>,
     /// Nodes that have just restarted and have not reported a block yet.
-    resumed: BTreeSet<usize>,
+    resumed: SortedSet<usize>,
     /// Nodes that skipped blocks, and have not yet written that they fetched the state after them.
     leaps: Known<usize, (Height, Height)>,
     /// Blocks with a finalization of their own. Closing blocks use the next epoch's first views.
@@ -30,7 +29,7 @@ impl Agreement {
         Self {
             blocks: [(Height(0), (View(0), network))].into(),
             newest: vec![Height(0); nodes],
-            resumed: BTreeSet::new(),
+            resumed: SortedSet::new(),
             leaps: Known::new(),
             certified: Known::new(),
             nullified: Known::new(),

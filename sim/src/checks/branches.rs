@@ -1,10 +1,10 @@
 //! Checks a network whose validators go back in time, so that its final blocks form a tree.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
 use bitcraps_protocol::block::{BlockHash, Header, View};
 use bitcraps_protocol::chain::State;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Decided, Evidence, Statement, ValidatorSet, Vote};
 use bitcraps_protocol::identity::{Context, Epoch, PeerId};
 use bitcraps_protocol::time::Time;
@@ -20,18 +20,18 @@ pub(crate) const fn is_jump(from: View, to: View) -> bool {
 /// The final blocks and the votes of all branches.
 #[derive(Debug, Default)]
 pub(crate) struct Branches {
-    blocks: BTreeMap<BlockHash, Decided>,
+    blocks: SortedMap<BlockHash, Decided>,
     /// When each block first became final.
-    times: BTreeMap<BlockHash, Time>,
+    times: SortedMap<BlockHash, Time>,
     newest: Option<BlockHash>,
     /// The views whose coins have decided rolls, and the blocks of those.
-    coins: BTreeMap<(Epoch, View), BlockHash>,
+    coins: SortedMap<(Epoch, View), BlockHash>,
     /// The votes in each node's journals.
-    votes: BTreeMap<usize, BTreeMap<Statement, Vote>>,
+    votes: SortedMap<usize, SortedMap<Statement, Vote>>,
     /// The lost votes that each node may contradict.
-    excused: BTreeMap<usize, Vec<Statement>>,
+    excused: SortedMap<usize, Vec<Statement>>,
     /// The nodes that have contradicted one. Peers that saw both votes rightly accuse them.
-    equivocators: BTreeSet<usize>,
+    equivocators: SortedSet<usize>,
 }
 
 impl Branches {
@@ -65,8 +65,8 @@ impl Branches {
 
     /// Keeps the votes that a node has cast from this view on out of the [`evidence`](Self::evidence).
     pub(crate) fn excuse_votes(&mut self, node: usize, from: View) {
-        let lost = self.votes.entry(node).or_default().extract_if(.., |it, _| it.view() >= from);
-        self.excused.entry(node).or_default().extend(lost.map(|(statement, _)| statement));
+        let lost = self.votes.entry(node).or_default().take_if(|it, _| it.view() >= from);
+        self.excused.entry(node).or_default().extend(lost.into_keys());
     }
 
     pub(crate) fn has(&self, block: BlockHash) -> bool {
@@ -130,7 +130,7 @@ impl Branches {
     pub(crate) fn evidence(&self, validators: &ValidatorSet, context: &Context) -> Vec<Evidence> {
         let jumps = |vote: &Vote| matches!(vote.statement, Statement::Nullify { view, highest } if is_jump(highest, view));
         let is_valid = |vote: &Vote| vote.verify(validators, context).is_some();
-        let of_node = |votes: &BTreeMap<Statement, Vote>| {
+        let of_node = |votes: &SortedMap<Statement, Vote>| {
             let mut pairs = Vec::new();
             for (nth, second) in votes.values().enumerate() {
                 let mut earlier = votes.values().take(nth);

@@ -1,9 +1,8 @@
 //! Checks block times against the true time: the time of a block lies between the clocks of two
 //! honest validators (`protocol/docs/consensus.md`, "Block time").
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::{BlockHash, Header, Height};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::time::Time;
 
@@ -23,13 +22,13 @@ pub(super) struct Clocks {
     /// The lowest and the highest error of a wall clock so far, in milliseconds.
     errors: Option<(i64, i64)>,
     /// When a sound node first stored each block that may still get a final child.
-    stored: BTreeMap<(Height, BlockHash), Time>,
+    stored: SortedMap<(Height, BlockHash), Time>,
 }
 
 impl Clocks {
     pub(super) fn new(nodes: &[SimNode]) -> Self {
         let drift_ppm = nodes.iter().map(|it| it.clock.drift_ppm.abs()).max().unwrap_or(0);
-        Self { drift_ppm, errors: None, stored: BTreeMap::new() }
+        Self { drift_ppm, errors: None, stored: SortedMap::new() }
     }
 
     /// Records that a node's wall clock reads `unix_ms`.

@@ -2,9 +2,8 @@
 //! roll due, and is gone after a bounded number of rolls. It does not use the oracle's model. The
 //! world's recovery requires that those rolls happen in time.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Phase, Round, Table, TableEvent, Unseated};
 
 use super::{Check, Verdict};
@@ -14,7 +13,7 @@ const MAX_ROLLS: u64 = 250;
 
 /// The round in which each closing table was first seen closing.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ClosingTables(BTreeMap<TableId, Round>);
+pub(super) struct ClosingTables(SortedMap<TableId, Round>);
 
 impl ClosingTables {
     /// Checks the tables of a final state. States must come in the order of their heights.

@@ -3,12 +3,11 @@
 //!
 //! The simulator has all keys, so it computes each coin itself, from other shares than the nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::beacon::generation::{Member, Participant};
 use bitcraps_protocol::beacon::{Coin, CoinId, CoinProof, DiceKey, SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, State, TableId, ValidatorCard};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::identity::{Epoch, Keypair, NetworkId, PeerId};
 use bitcraps_protocol::wire::List;
@@ -20,13 +19,13 @@ use super::{Check, Known, Verdict};
 pub(super) struct DiceTable {
     network: NetworkId,
     /// Keys of all nodes, which open the shares of every dice key.
-    keypairs: BTreeMap<PeerId, Keypair>,
+    keypairs: SortedMap<PeerId, Keypair>,
     keys: Known<KeyId, Opened>,
     /// The view whose coin decides a roll, and its dice key.
     ordered: Known<(TableId, Round), (View, KeyId)>,
     shown: Known<(TableId, Round), Dice>,
     /// The keys that a complaint has retired while rolls were pending.
-    retired: BTreeSet<KeyId>,
+    retired: SortedSet<KeyId>,
     /// The coin that was last computed. The rolls of a view share it.
     last_coin: Option<((View, KeyId), Coin)>,
 }
@@ -43,7 +42,7 @@ struct Opened {
 
 impl DiceTable {
     pub(super) fn new<'a>(genesis: &Genesis, keypairs: impl Iterator<Item = &'a Keypair>) -> Self {
-        let keypairs: BTreeMap<PeerId, Keypair> =
+        let keypairs: SortedMap<PeerId, Keypair> =
             keypairs.map(|keypair| (keypair.peer(), keypair.clone())).collect();
         let mut keys = Known::new();
         if let Some(dealt) = genesis.dealt() {
@@ -63,7 +62,7 @@ impl DiceTable {
             ordered: Known::new(),
             shown: Known::new(),
             last_coin: None,
-            retired: BTreeSet::new(),
+            retired: SortedSet::new(),
         }
     }
 
@@ -208,12 +207,12 @@ mod tests {
     fn dice_table() -> DiceTable {
         DiceTable {
             network: Hash::default(),
-            keypairs: BTreeMap::new(),
+            keypairs: SortedMap::new(),
             keys: Known::new(),
             ordered: Known::new(),
             shown: Known::new(),
             last_coin: None,
-            retired: BTreeSet::new(),
+            retired: SortedSet::new(),
         }
     }
 

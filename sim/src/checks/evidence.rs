@@ -1,9 +1,8 @@
 //! Checks accountability: no honest validator is accused, and a node that receives two
 //! contradicting votes, and still has the first, has evidence as soon as it has handled the second.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::wire::Hash;
@@ -14,11 +13,11 @@ use crate::oracle::contradict;
 /// The votes of faulty validators that sound nodes have received, and their accusations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Evidences {
-    heard: BTreeMap<(usize, ValidatorIndex), Vec<Vote>>,
-    accused: BTreeSet<(usize, ValidatorIndex)>,
+    heard: SortedMap<(usize, ValidatorIndex), Vec<Vote>>,
+    accused: SortedSet<(usize, ValidatorIndex)>,
     /// The justifications of blocks that a sound node has written to its journal. Each is valid only
     /// in its block's epoch.
-    justified: BTreeSet<(Epoch, Hash)>,
+    justified: SortedSet<(Epoch, Hash)>,
 }
 
 /// A vote that a node receives.

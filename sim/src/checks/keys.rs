@@ -1,11 +1,10 @@
 //! Checks dice key generation: only bad dealers are excluded, a key has enough dealers, and a
 //! share that an honest dealer gave to an honest member never becomes public.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::beacon::SealingKey;
 use bitcraps_protocol::beacon::generation::{Generation, Record, Stage, Statement};
 use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 
 use super::{Check, Verdict};
@@ -13,16 +12,16 @@ use super::{Check, Verdict};
 /// The key generations of all epochs. Several sets of members may prepare one epoch in turn.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AllKeys {
-    hostile: BTreeSet<PeerId>,
-    sets: BTreeMap<(Epoch, Vec<PeerId>), Keys>,
+    hostile: SortedSet<PeerId>,
+    sets: SortedMap<(Epoch, Vec<PeerId>), Keys>,
     /// The members that generate each version.
-    members: BTreeMap<(Epoch, u32), Vec<PeerId>>,
+    members: SortedMap<(Epoch, u32), Vec<PeerId>>,
     /// Records of runs whose members no state has named yet.
     waiting: Vec<Record>,
 }
 
 impl AllKeys {
-    pub(super) fn new(hostile: BTreeSet<PeerId>) -> Self {
+    pub(super) fn new(hostile: SortedSet<PeerId>) -> Self {
         Self { hostile, ..Self::default() }
     }
 
@@ -55,7 +54,7 @@ impl AllKeys {
             return Err(Check::Dice.broken(message));
         }
         let hostile = members.iter().enumerate().filter(|(_, peer)| self.hostile.contains(peer));
-        let hostile: BTreeSet<usize> = hostile.map(|(index, _)| index).collect();
+        let hostile: SortedSet<usize> = hostile.map(|(index, _)| index).collect();
         let of_epoch = (epoch, Vec::new())..(Epoch(epoch.0 + 1), Vec::new());
         let is_first = self.sets.range(of_epoch).next().is_none();
         let set = (epoch, members);
@@ -75,25 +74,25 @@ impl AllKeys {
 #[derive(Clone, Debug)]
 struct Keys {
     /// Indexes of hostile members.
-    byzantine: BTreeSet<usize>,
+    byzantine: SortedSet<usize>,
     /// One-time key of each dealer, by version and dealer.
-    dealt: BTreeMap<(u32, ValidatorIndex), SealingKey>,
+    dealt: SortedMap<(u32, ValidatorIndex), SealingKey>,
     /// Version in the newest state.
     version: u32,
-    made: BTreeSet<u32>,
-    attested: BTreeSet<(u32, ValidatorIndex)>,
-    excluded: BTreeSet<ValidatorIndex>,
+    made: SortedSet<u32>,
+    attested: SortedSet<(u32, ValidatorIndex)>,
+    excluded: SortedSet<ValidatorIndex>,
 }
 
 impl Keys {
-    fn new(byzantine: &BTreeSet<usize>) -> Self {
+    fn new(byzantine: &SortedSet<usize>) -> Self {
         Self {
             byzantine: byzantine.clone(),
-            dealt: BTreeMap::new(),
+            dealt: SortedMap::new(),
             version: 0,
-            made: BTreeSet::new(),
-            attested: BTreeSet::new(),
-            excluded: BTreeSet::new(),
+            made: SortedSet::new(),
+            attested: SortedSet::new(),
+            excluded: SortedSet::new(),
         }
     }
 

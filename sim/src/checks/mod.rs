@@ -25,11 +25,11 @@ mod unattended;
 mod violation;
 mod votes;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, Operation, PendingRoll, State, TableId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::Vote;
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
@@ -63,8 +63,8 @@ pub use violation::{Check, Violation};
 /// All checks of one run.
 #[derive(Clone, Debug)]
 pub struct Checks {
-    faulty: BTreeSet<usize>,
-    byzantine: BTreeSet<usize>,
+    faulty: SortedSet<usize>,
+    byzantine: SortedSet<usize>,
     terms: Terms,
     agreement: Agreement,
     ledger: Ledger,
@@ -80,18 +80,18 @@ pub struct Checks {
     timeouts: Timeouts,
     pub(crate) unattended: Unattended,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
-    loaded: BTreeSet<usize>,
+    loaded: SortedSet<usize>,
     /// Whether the votes that nodes receive are reported, which they are not in large networks.
     overhears: bool,
     /// When each block first became final, and the bytes of its body.
     finals: Known<Height, (Time, usize)>,
     /// Number of times that each rare state was reached, by name.
-    pub reached: BTreeMap<&'static str, u64>,
+    pub reached: SortedMap<&'static str, u64>,
     /// The counts for sound nodes so far.
     pub tally: Tally,
     /// The hostile nodes that sound ones have found out.
     pub caught: Caught,
-    nullified: BTreeSet<(Epoch, View)>,
+    nullified: SortedSet<(Epoch, View)>,
     /// Whether there may be several chains, which these checks cannot follow.
     has_ended: bool,
     violation: Option<Violation>,
@@ -129,7 +129,7 @@ impl Checks {
         signatures: Signatures,
         nodes: &[Keypair],
     ) -> Self {
-        let faulty: BTreeSet<usize> = roles.byzantine.union(&roles.liars).copied().collect();
+        let faulty: SortedSet<usize> = roles.byzantine.union(&roles.liars).copied().collect();
         let peers = || nodes.iter().map(Keypair::peer);
         let founders = genesis.validators.iter().map(|card| card.address.peer).collect();
         let threshold =
@@ -163,13 +163,13 @@ impl Checks {
             forgeries: None,
             timeouts: Timeouts::default(),
             unattended: Unattended::default(),
-            loaded: BTreeSet::new(),
+            loaded: SortedSet::new(),
             overhears: false,
             caught: Caught::default(),
             finals: Known::new(),
-            reached: BTreeMap::new(),
+            reached: SortedMap::new(),
             tally: Tally { faces: vec![0; 36], faces_of_hostile: vec![0; 36], ..Tally::default() },
-            nullified: BTreeSet::new(),
+            nullified: SortedSet::new(),
             has_ended: false,
             violation: None,
         }
@@ -530,7 +530,7 @@ impl Checks {
 }
 
 /// A map of the facts that the checks have observed.
-type Known<K, V> = BTreeMap<K, V>;
+type Known<K, V> = SortedMap<K, V>;
 
 #[cfg(test)]
 mod tests {

@@ -1,8 +1,7 @@
 //! Checks that accounts with very few chips cannot grow the chain quickly, however many there are.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::Body;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::Time;
 
@@ -18,7 +17,7 @@ const BYTES_PER_SECOND: u64 = 2_000;
 /// The bytes of the puppets' final transactions.
 #[derive(Clone, Debug)]
 pub(super) struct Pace {
-    puppets: BTreeSet<PeerId>,
+    puppets: SortedSet<PeerId>,
     bytes: u64,
     /// Number of times that a node has reset their allowances.
     restarts: u64,

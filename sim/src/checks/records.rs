@@ -1,9 +1,8 @@
 //! Checks what nodes write to their journals: certificates, final blocks, and the ends of epochs.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{Header, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Body, Operation};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{
     Block, Certificate, Certified, Decided, Ended, Finalization, Justification, Notarization,
     Nullification, Vote,
@@ -164,7 +163,7 @@ impl Checks {
     /// Checks the votes of a certificate, independently of the code of the nodes.
     fn quorum(&mut self, epoch: Epoch, votes: &[Vote], what: &str) -> Verdict {
         let quorum = self.terms.of_mut(epoch)?.quorum();
-        let voters: BTreeSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
+        let voters: SortedSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
         if voters.len() < quorum {
             let message = format!("a {what} has {} voters, and a quorum is {quorum}", voters.len());
             return Err(Check::Certificate.broken(message));

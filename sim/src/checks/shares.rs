@@ -2,9 +2,8 @@
 //! once the block of the view is final (R2). So nobody can know the dice before enough sound
 //! validators have voted for the block with the bets.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{BlockHash, View};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Statement, Vote};
 
 use super::{Check, Known, Verdict};
@@ -18,12 +17,12 @@ pub(super) struct Shares {
     /// Every quorum then contains one of them.
     behind: usize,
     finalize: Known<(View, usize), BlockHash>,
-    settled: BTreeSet<(usize, View)>,
+    settled: SortedSet<(usize, View)>,
     /// Views whose block is final at some node: a quorum has finalized it or a descendant.
-    final_for_some: BTreeSet<View>,
+    final_for_some: SortedSet<View>,
     /// Nodes whose state includes blocks that the checks have not seen them finalize.
-    heirs: BTreeSet<usize>,
-    given: BTreeSet<(View, usize)>,
+    heirs: SortedSet<usize>,
+    given: SortedSet<(View, usize)>,
 }
 
 impl Shares {
@@ -35,10 +34,10 @@ impl Shares {
             faulty,
             behind: tolerated + 1,
             finalize: Known::new(),
-            settled: BTreeSet::new(),
-            final_for_some: BTreeSet::new(),
-            heirs: BTreeSet::new(),
-            given: BTreeSet::new(),
+            settled: SortedSet::new(),
+            final_for_some: SortedSet::new(),
+            heirs: SortedSet::new(),
+            given: SortedSet::new(),
         }
     }
 

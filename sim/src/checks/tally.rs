@@ -1,7 +1,6 @@
 //! The counts of a run, and the chi-square test of its dice.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Dice;
 use serde::{Deserialize, Serialize};
 
@@ -10,9 +9,9 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub struct Caught {
     /// Validators against which a node holds signed evidence.
-    pub accused: BTreeSet<usize>,
+    pub accused: SortedSet<usize>,
     /// Nodes that a neighbour has penalised for an invalid message or a flood.
-    pub penalised: BTreeSet<usize>,
+    pub penalised: SortedSet<usize>,
 }
 
 /// Counts of the blocks, rolls, bets and votes of sound nodes in a run.
@@ -35,7 +34,7 @@ pub struct Tally {
     pub faces_of_hostile: Vec<u64>,
     /// Number of bets in final blocks, by name.
     #[serde(default)]
-    pub bets: BTreeMap<String, u64>,
+    pub bets: SortedMap<String, u64>,
     /// Number of distinct votes.
     pub votes: u64,
 }

@@ -1,8 +1,7 @@
 //! The epochs of a run: the validators and the end of each (`protocol/docs/epochs.md`).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::{BlockHash, Closing, Parent, ValidatorIndex, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
 use bitcraps_protocol::identity::{Context, Epoch, PeerId};
 use bitcraps_protocol::simulation::{Signatures, Simulation};
@@ -24,7 +23,7 @@ pub(super) struct Term {
     peers: Vec<PeerId>,
     leaders: Vec<ValidatorIndex>,
     /// The blocks that the leaders of their views have signed.
-    proposed: BTreeSet<(View, BlockHash)>,
+    proposed: SortedSet<(View, BlockHash)>,
     /// The node of each validator.
     nodes: Vec<usize>,
     /// The view of the block on which the first one stands.
@@ -41,10 +40,10 @@ pub(super) struct Terms {
     terms: Vec<Term>,
     /// The epoch of each node by its journal.
     present: Vec<Epoch>,
-    nodes: BTreeMap<PeerId, usize>,
-    faulty: BTreeSet<usize>,
+    nodes: SortedMap<PeerId, usize>,
+    faulty: SortedSet<usize>,
     /// The faulty nodes whose votes are not checked.
-    unsound: BTreeSet<usize>,
+    unsound: SortedSet<usize>,
     signatures: Signatures,
     verifier: Verifier,
 }
@@ -116,7 +115,7 @@ impl Terms {
         roles: &Roles,
         signatures: Signatures,
     ) -> Self {
-        let indexes: BTreeMap<PeerId, usize> = nodes.zip(0..).collect();
+        let indexes: SortedMap<PeerId, usize> = nodes.zip(0..).collect();
         let present = vec![Epoch(0); indexes.len()];
         let mut terms = Self {
             terms: Vec::new(),
@@ -149,7 +148,7 @@ impl Terms {
             verifier: self.verifier,
             leaders: oracle::leaders(context.network, context.epoch, peers.len()),
             peers,
-            proposed: BTreeSet::new(),
+            proposed: SortedSet::new(),
             nodes,
             base: root.view,
             closing: None,
@@ -213,7 +212,7 @@ impl Terms {
 
     /// Records a vote that a node has received, if it is a proposal of one of the `unobserved`
     /// nodes. The same event may have ended the vote's epoch, so the signature decides which it is.
-    pub(super) fn heard(&mut self, node: usize, vote: &Vote, unobserved: &BTreeSet<usize>) {
+    pub(super) fn heard(&mut self, node: usize, vote: &Vote, unobserved: &SortedSet<usize>) {
         for term in self.terms.iter_mut().take(self.present[node].0 as usize + 1) {
             if term.node(vote.voter).is_some_and(|voter| unobserved.contains(&voter)) {
                 term.heard(vote);

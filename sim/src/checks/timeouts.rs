@@ -2,10 +2,10 @@
 //! validator could cancel any view, while the network still looks live. The exception is a
 //! leader whose views have timed out twice, which may be on probation.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::time::Time;
@@ -28,10 +28,10 @@ pub(super) struct Timeouts {
     /// The shortest view timeout; zero if the check does not apply.
     shortest: Duration,
     /// When the first sound node entered each view; `None` once a sound validator has given it up.
-    entered: BTreeMap<View, Option<Time>>,
+    entered: SortedMap<View, Option<Time>>,
     /// The first two views of each sound leader that were given up, including exempt ones, and when
     /// any of its views last was.
-    timed_out: BTreeMap<usize, (BTreeSet<View>, Time)>,
+    timed_out: SortedMap<usize, (SortedSet<View>, Time)>,
     /// The number of views of any leader that were given up only after a wait.
     waits: u64,
     /// Whether no node puts leaders on probation.

@@ -2,11 +2,11 @@
 //! A transaction's expiry shows the height at which it was signed, so the [model](Governance) judges
 //! it by the state that its sender had then.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{Operation, State, Transaction, TransactionId, rules};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::{Command, CommandId};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::Hash;
@@ -20,12 +20,12 @@ const LIFETIME: u64 = 10_000;
 /// The commands of the operators, and the states that their nodes have had.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Unattended {
-    states: BTreeMap<Height, Arc<Governance>>,
-    commands: BTreeSet<CommandId>,
+    states: SortedMap<Height, Arc<Governance>>,
+    commands: SortedSet<CommandId>,
     /// The changes that the operator of a sound node has proposed or approved.
-    pub(crate) wanted: BTreeSet<Hash>,
+    pub(crate) wanted: SortedSet<Hash>,
     /// The rules that each operator has ever requested.
-    pub(crate) upgrades: BTreeSet<(PeerId, u32)>,
+    pub(crate) upgrades: SortedSet<(PeerId, u32)>,
     pub(crate) is_removal_manual: bool,
 }
 

@@ -1,11 +1,11 @@
 //! The command `canary`.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::ensure;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::scenario::suggest_flaw;
@@ -39,7 +39,7 @@ pub(super) fn hunt(
     }
     let (next, problem) = (AtomicUsize::new(0), Mutex::new(Ok(())));
     let failed = AtomicUsize::new(0);
-    let cases = Mutex::new(BTreeMap::new());
+    let cases = Mutex::new(SortedMap::new());
     std::thread::scope(|scope| {
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {

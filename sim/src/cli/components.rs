@@ -1,10 +1,10 @@
 //! The command `components`.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::time::Instant;
 
 use anyhow::{bail, ensure};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_sim::canary::{self, CANARIES};
 use bitcraps_sim::checks::Violation;
 use bitcraps_sim::isolated::{Suite, Test};
@@ -69,7 +69,7 @@ impl Components {
 
         let (first, last) = self.seeds;
         let runs = (first..=last).flat_map(|seed| tests.iter().map(move |test| (*test, seed)));
-        let (mut count, mut failed, mut cases) = (0, BTreeMap::new(), BTreeMap::new());
+        let (mut count, mut failed, mut cases) = (0, SortedMap::new(), SortedMap::new());
         let work = |(test, seed)| self.report(test, seed);
         in_parallel(self.jobs.get(), runs, work, |report| {
             let order = (report.seed, report.suite, report.test);

@@ -1,10 +1,10 @@
 //! Results as JUnit XML, for CI systems. The file has a failure unless the verdict is
 //! `PASSED`.
 
-use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::tested::Tested;
@@ -28,7 +28,7 @@ pub(super) struct Suite {
     pub(super) name: String,
     pub(super) cases: Vec<Case>,
     /// The versions that made the runs, which `merge` takes from their reports.
-    versions: BTreeSet<String>,
+    versions: SortedSet<String>,
 }
 
 /// One test case, usually a run.

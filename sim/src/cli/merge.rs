@@ -1,10 +1,10 @@
 //! The command `merge`. It sorts reports into their swarms, and judges each swarm as `swarm` would.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_sim::aims::{self, Goal};
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::{RunConfig, Scheduler};
@@ -57,21 +57,21 @@ struct Json<'a> {
 struct Group<'a> {
     scenario: Option<String>,
     requested: Option<Requested>,
-    files: BTreeSet<&'a Path>,
+    files: SortedSet<&'a Path>,
     plans: Plans,
-    reports: BTreeMap<u64, Vec<RunReport>>,
+    reports: SortedMap<u64, Vec<RunReport>>,
     /// The file of each failed seed.
-    failed_in: BTreeMap<u64, &'a Path>,
+    failed_in: SortedMap<u64, &'a Path>,
     /// The events that `run` has already found missing.
-    vacuous: BTreeSet<String>,
+    vacuous: SortedSet<String>,
 }
 
 /// The results of one swarm, and where they come from.
 struct Assessment<'a> {
     name: String,
     results: Results,
-    files: BTreeSet<&'a Path>,
-    failed_in: BTreeMap<u64, &'a Path>,
+    files: SortedSet<&'a Path>,
+    failed_in: SortedMap<u64, &'a Path>,
 }
 
 impl Merge {
@@ -121,7 +121,7 @@ impl Merge {
 fn add_file<'a>(groups: &mut Vec<Group<'a>>, path: &'a Path) -> anyhow::Result<()> {
     let records = record::read(path)?;
     if records.is_empty() {
-        groups.push(Group { files: BTreeSet::from([path]), ..Group::default() });
+        groups.push(Group { files: SortedSet::from([path]), ..Group::default() });
     }
     let is_old = |it: &Record| it.context.requested.is_none() && it.context.vacuous.is_none();
     if records.iter().any(is_old) {
@@ -134,7 +134,7 @@ fn add_file<'a>(groups: &mut Vec<Group<'a>>, path: &'a Path) -> anyhow::Result<(
     let guessed =
         guess_plan(records.iter().filter(|it| is_old(it)).map(|it| it.report.config.seed));
     // Only the last lines of a file know that its budget has ended.
-    let mut plans = BTreeMap::<(usize, Shard), u64>::new();
+    let mut plans = SortedMap::<(usize, Shard), u64>::new();
     for mut record in records {
         if record.context.vacuous.is_some() {
             record.context.requested.get_or_insert_with(Requested::nothing);
@@ -187,7 +187,7 @@ fn join_releases(groups: Vec<Group<'_>>) -> Vec<Group<'_>> {
 /// Recognises a shard that does not record its range by its evenly spaced seeds. Only the seeds
 /// between its first two are required, because a budget may have ended the other shards earlier.
 fn guess_plan(seeds: impl Iterator<Item = u64>) -> Option<(Shard, u64)> {
-    let seeds = Vec::from_iter(seeds.collect::<BTreeSet<u64>>());
+    let seeds = Vec::from_iter(seeds.collect::<SortedSet<u64>>());
     let &[first, second, ..] = &seeds[..] else { return None };
     let count = second - first;
     let is_even = seeds.windows(2).all(|pair| pair[1] - pair[0] == count);
@@ -271,7 +271,7 @@ impl<'a> Group<'a> {
 /// by now, so a drawn swarm is recognised by having another network for each seed.
 fn guess_requested(reports: &[RunReport]) -> Requested {
     let implied = Requested::inferred(reports);
-    let by_seed: BTreeMap<_, _> = reports.iter().map(|it| (it.config.seed, &it.config)).collect();
+    let by_seed: SortedMap<_, _> = reports.iter().map(|it| (it.config.seed, &it.config)).collect();
     let configs: Vec<_> = by_seed.into_values().collect();
     let [first, _, ..] = configs[..] else { return implied };
     let is_drawn = configs.windows(2).all(|pair| {
@@ -311,8 +311,8 @@ fn total(swarms: &[Assessment<'_>]) -> Summary {
     }
     let reports = swarms.iter().flat_map(|swarm| swarm.results.reports.iter().cloned());
     let mut total = Summary {
-        failures: BTreeMap::new(),
-        failed: BTreeMap::new(),
+        failures: SortedMap::new(),
+        failed: SortedMap::new(),
         vacuous: Vec::new(),
         ..Summary::new(&swarm::merge_reports(reports.collect()), &Requested::nothing())
     };

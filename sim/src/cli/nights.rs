@@ -1,10 +1,10 @@
 //! The command `nights`.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use anyhow::ensure;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::failure::FailedRun;
@@ -115,7 +115,7 @@ impl Nights {
     fn play(&self) -> anyhow::Result<Vec<RunReport>> {
         let (first, last) = self.seeds;
         let mut progress = Progress::new((last - first).saturating_add(1));
-        let mut reports = BTreeMap::new();
+        let mut reports = SortedMap::new();
         let play = |seed| {
             let mut config = RunConfig::drawn_night(seed);
             config.flaws.clone_from(&self.flaw);

@@ -1,9 +1,9 @@
 //! Reports and summaries as text.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
 use bitcraps_sim::config::RunConfig;
@@ -291,7 +291,7 @@ fn swarm_details(summary: &Summary) -> String {
     let mut text =
         format!("{} views, {} nullified\n{}\n", tally.view, tally.nullified, frames(traffic));
     let made: Vec<Bet> = tally.bets.keys().filter_map(|bet| bet.parse().ok()).collect();
-    let kinds: BTreeSet<String> = made.iter().copied().map(sometimes::kind).collect();
+    let kinds: SortedSet<String> = made.iter().copied().map(sometimes::kind).collect();
     let _ = writeln!(
         text,
         "bets: {} of {} different ones, {} of {} kinds",

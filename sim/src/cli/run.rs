@@ -1,8 +1,8 @@
 //! The command `run`.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_sim::Runner;
 use bitcraps_sim::checks::Caught;
 use bitcraps_sim::failure::RecordedRun;
@@ -69,7 +69,7 @@ pub(super) struct Json<'a> {
     tested: Tested,
     settled_rolls: u64,
     workload_happened: bool,
-    idle_strategies: BTreeMap<&'static str, &'static str>,
+    idle_strategies: SortedMap<&'static str, &'static str>,
     warnings: Vec<String>,
     verdict: Verdict,
     requested: &'a Requested,

@@ -1,7 +1,6 @@
 //! The seeds that a shard of a swarm has to run, and those of them that have no report.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_sim::record::Origin;
 use bitcraps_sim::swarm::Swarm;
 
@@ -21,7 +20,7 @@ pub(super) struct Shard {
 }
 
 /// Shards, each with the last seed that it has to run. A budget may end it before its range does.
-pub(super) type Plans = BTreeMap<Shard, u64>;
+pub(super) type Plans = SortedMap<Shard, u64>;
 
 /// Returns the shard of a line, and the last seed that it has to run, as far as the line knows.
 pub(super) fn plan(origin: &Origin) -> anyhow::Result<(Shard, u64)> {
@@ -48,7 +47,7 @@ impl Shard {
     }
 
     /// Describes the seeds up to `last` that are not `present`, if there are any.
-    pub(super) fn missing(self, last: u64, present: &BTreeSet<u64>) -> Option<String> {
+    pub(super) fn missing(self, last: u64, present: &SortedSet<u64>) -> Option<String> {
         let swarm = self.up_to(last);
         let mut absent = swarm.seeds().filter(|seed| !present.contains(seed)).peekable();
         absent.peek()?;
@@ -73,8 +72,8 @@ impl std::fmt::Display for Shard {
 
 /// Describes the seeds that are not `present`: of the shards in `plans`, and of the other shards of
 /// their ranges.
-pub(super) fn missing(plans: &Plans, present: &BTreeSet<u64>) -> Vec<String> {
-    let ranges: BTreeSet<_> = plans.keys().map(|shard| (shard.range, shard.count)).collect();
+pub(super) fn missing(plans: &Plans, present: &SortedSet<u64>) -> Vec<String> {
+    let ranges: SortedSet<_> = plans.keys().map(|shard| (shard.range, shard.count)).collect();
     let mut missing = Vec::new();
     for (range @ (first, last), count) in ranges {
         // Each shard that has a seed has one of the first `count`.

@@ -1,9 +1,9 @@
 //! The first lines of a run's report: the verdict, what was checked, what the hostile nodes tried,
 //! and who was caught.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_sim::checks::Caught;
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::Summary;
@@ -58,7 +58,7 @@ pub(super) fn attacks(report: &RunReport, caught: &Caught) -> String {
     let distinct = caught.accused.union(&caught.penalised).count();
     let mut text =
         format!("tried: {tried}\ncaught: {distinct} of {}\n", counted(hostile, "hostile node"));
-    let line = |nodes: &BTreeSet<usize>, how| {
+    let line = |nodes: &SortedSet<usize>, how| {
         format!(
             "  {how}: {}\n",
             listed(nodes.iter().map(|node| format!("node {node}")), nodes.len() as u64)

@@ -1,6 +1,5 @@
 //! The command `swarm`.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -8,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_sim::digest::Digest;
 use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::record::Origin;
@@ -73,7 +73,7 @@ struct Session {
     budget: Option<Duration>,
     is_budget_spent: bool,
     last_started: Option<u64>,
-    running: BTreeSet<u64>,
+    running: SortedSet<u64>,
     reports: Vec<RunReport>,
     is_concluded: bool,
 }
@@ -103,7 +103,7 @@ impl Swarm {
             budget: self.budget,
             is_budget_spent: self.budget.is_some_and(|budget| budget.is_zero()),
             last_started: None,
-            running: BTreeSet::new(),
+            running: SortedSet::new(),
             reports: Vec::new(),
             is_concluded: false,
         }));
@@ -241,7 +241,7 @@ impl Session {
     }
 }
 
-fn list(seeds: &BTreeSet<u64>) -> String {
+fn list(seeds: &SortedSet<u64>) -> String {
     let seeds: Vec<String> = seeds.iter().map(u64::to_string).collect();
     if seeds.is_empty() { "none".to_owned() } else { seeds.join(", ") }
 }

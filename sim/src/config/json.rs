@@ -4,8 +4,7 @@
 //! must be skipped while it has that default, because shards name their scenario by a hash of this
 //! JSON.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use clap::ValueEnum as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -136,10 +135,10 @@ struct Fields {
     stand_in: bool,
     #[serde(default)]
     flaws: Vec<String>,
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    scaled: BTreeSet<Scaled>,
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    scripts: BTreeSet<Script>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    scaled: SortedSet<Scaled>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    scripts: SortedSet<Script>,
     #[serde(skip)]
     given_order: GivenOrder,
     #[serde(default = "stored_dice_key")]

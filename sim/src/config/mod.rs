@@ -19,10 +19,9 @@ mod scripts;
 pub(crate) mod size;
 pub mod topology;
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, bail, ensure};
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
 
@@ -93,9 +92,9 @@ pub struct RunConfig {
     /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary).
     pub flaws: Vec<String>,
     /// The groups of limits that are scaled down.
-    pub scaled: BTreeSet<Scaled>,
+    pub scaled: SortedSet<Scaled>,
     /// The scripts that lead to rare states.
-    pub scripts: BTreeSet<Script>,
+    pub scripts: SortedSet<Script>,
     pub(crate) given_order: json::GivenOrder,
     /// The source of the dice key.
     pub dice_key: DiceKeySource,
@@ -318,8 +317,8 @@ impl Default for RunConfig {
             twins: None,
             stand_in: false,
             flaws: Vec::new(),
-            scaled: BTreeSet::new(),
-            scripts: BTreeSet::new(),
+            scaled: SortedSet::new(),
+            scripts: SortedSet::new(),
             given_order: Default::default(),
             dice_key: DiceKeySource::Chain,
             snapshot_blocks: 0,
@@ -504,7 +503,7 @@ impl RunConfig {
     }
 
     /// Returns the validators that lose their disk in the timeline.
-    pub fn scripted_wipes(&self) -> BTreeSet<usize> {
+    pub fn scripted_wipes(&self) -> SortedSet<usize> {
         let wiped = self.timeline.iter().chain(&self.after_first_roll).filter_map(|(_, fault)| {
             let TimedFault::Wipe { node } = fault else { return None };
             (*node < self.nodes).then_some(usize::from(*node))

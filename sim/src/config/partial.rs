@@ -1,12 +1,11 @@
 //! Partial JSON configurations, which list only the differences from the defaults.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context as _, anyhow, bail, ensure};
 use bitcraps_api::saved_text::{scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::SortedMap;
 use serde::de::{self, IgnoredAny, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -222,7 +221,7 @@ fn check_beside_config<'a>(
 /// Parses JSON that a program wrote. A [`Value`] takes dozens of times the size of its text, so
 /// only the configuration is kept, and only after its size and field names are checked.
 fn parse_large(text: &str) -> anyhow::Result<Value> {
-    type Fields = BTreeMap<String, IgnoredAny>;
+    type Fields = SortedMap<String, IgnoredAny>;
     let wrong = "this is not a configuration, report or saved run: check the file name";
     let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
     let is_nested = fields.contains_key("config");

@@ -1,8 +1,7 @@
 //! Draws the timed faults. This is done before the run, so that they can be recorded, replayed and
 //! removed like other decisions.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 
 use crate::config::RunConfig;
@@ -12,13 +11,13 @@ use crate::decision::TimedFault;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roles {
     /// Hostile validators, which follow their strategies.
-    pub byzantine: BTreeSet<usize>,
+    pub byzantine: SortedSet<usize>,
     /// Validators that lose durable records in a crash.
-    pub liars: BTreeSet<usize>,
+    pub liars: SortedSet<usize>,
     /// Validators that lose their whole disk.
-    pub wiped: BTreeSet<usize>,
+    pub wiped: SortedSet<usize>,
     /// Validators that find their journal damaged.
-    pub rotten: BTreeSet<usize>,
+    pub rotten: SortedSet<usize>,
 }
 
 impl Roles {
@@ -44,8 +43,8 @@ impl Roles {
         let scripted = config.scripted_wipes();
         let mut order = order.into_iter().filter(|node| !scripted.contains(node));
         let mut take =
-            |count: u16| -> BTreeSet<usize> { order.by_ref().take(usize::from(count)).collect() };
-        let byzantine: BTreeSet<usize> = take(config.byzantine);
+            |count: u16| -> SortedSet<usize> { order.by_ref().take(usize::from(count)).collect() };
+        let byzantine: SortedSet<usize> = take(config.byzantine);
         Self {
             byzantine: byzantine.into_iter().chain(hostile).collect(),
             liars: take(config.faults.liars),
@@ -60,14 +59,14 @@ impl Roles {
     }
 
     /// Returns all validators that count towards f.
-    pub fn faulty(&self) -> BTreeSet<usize> {
+    pub fn faulty(&self) -> SortedSet<usize> {
         let faulty = [&self.byzantine, &self.liars, &self.wiped, &self.rotten];
         faulty.into_iter().flatten().copied().collect()
     }
 
     /// Returns the players that will be excluded from a private network: the last honest ones with
     /// full nodes. There may be fewer than the configuration asks for.
-    pub fn outcasts(&self, config: &RunConfig) -> BTreeSet<usize> {
+    pub fn outcasts(&self, config: &RunConfig) -> SortedSet<usize> {
         let players = (usize::from(config.nodes)..config.full_node_count()).rev();
         let honest = players.filter(|node| config.private && !self.byzantine.contains(node));
         honest.take(usize::from(config.exclusions)).collect()

@@ -1,7 +1,8 @@
 //! Network topologies: which nodes can have links.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
 
@@ -36,11 +37,11 @@ pub enum Topology {
 }
 
 /// Undirected links, each once and with the lower end first.
-pub type Links = BTreeSet<(usize, usize)>;
+pub type Links = SortedSet<(usize, usize)>;
 
 impl Topology {
     /// Draws the links of a network in which the `honest` nodes are connected without the others.
-    pub fn links(&self, nodes: usize, honest: &BTreeSet<usize>, rng: &mut Rng) -> Links {
+    pub fn links(&self, nodes: usize, honest: &SortedSet<usize>, rng: &mut Rng) -> Links {
         let mut links = match *self {
             Self::Full => full(&(0..nodes).collect::<Vec<_>>()),
             Self::Star => {
@@ -66,24 +67,24 @@ impl Topology {
 }
 
 /// Whether `members` are connected by links among themselves.
-pub fn connected(links: &Links, members: &BTreeSet<usize>) -> bool {
+pub fn connected(links: &Links, members: &SortedSet<usize>) -> bool {
     members.first().is_none_or(|first| reached(links, members, *first).len() == members.len())
 }
 
 /// Returns the greatest distance between two `members`, in links among members. Unconnected pairs
 /// do not count.
-pub fn diameter(links: &Links, members: &BTreeSet<usize>) -> u32 {
+pub fn diameter(links: &Links, members: &SortedSet<usize>) -> u32 {
     let neighbours = neighbours(links, members);
     let farthest = |from: &usize| distances(&neighbours, *from).iter().map(|(_, far)| *far).max();
     members.iter().filter_map(farthest).max().unwrap_or(0)
 }
 
-fn reached(links: &Links, members: &BTreeSet<usize>, from: usize) -> BTreeSet<(usize, u32)> {
+fn reached(links: &Links, members: &SortedSet<usize>, from: usize) -> SortedSet<(usize, u32)> {
     distances(&neighbours(links, members), from)
 }
 
 /// Returns the members that each member is linked with.
-fn neighbours(links: &Links, members: &BTreeSet<usize>) -> Vec<Vec<usize>> {
+fn neighbours(links: &Links, members: &SortedSet<usize>) -> Vec<Vec<usize>> {
     let size = members.last().map_or(0, |last| last + 1);
     let mut neighbours = vec![Vec::new(); size];
     for (one, other) in links {
@@ -95,11 +96,11 @@ fn neighbours(links: &Links, members: &BTreeSet<usize>) -> Vec<Vec<usize>> {
     neighbours
 }
 
-fn distances(neighbours: &[Vec<usize>], from: usize) -> BTreeSet<(usize, u32)> {
+fn distances(neighbours: &[Vec<usize>], from: usize) -> SortedSet<(usize, u32)> {
     let mut distance = vec![None; neighbours.len()];
     distance[from] = Some(0);
     let mut queue = VecDeque::from([from]);
-    let mut found = BTreeSet::new();
+    let mut found = SortedSet::new();
     while let Some(node) = queue.pop_front() {
         let far = distance[node].unwrap_or(0);
         found.insert((node, far));
@@ -130,7 +131,7 @@ fn ring(nodes: usize, steps: usize) -> Links {
     all.filter(|(one, other)| one != other).map(|(one, other)| ordered(one, other)).collect()
 }
 
-fn radio(nodes: usize, honest: &BTreeSet<usize>, radius: u16, rng: &mut Rng) -> Links {
+fn radio(nodes: usize, honest: &SortedSet<usize>, radius: u16, rng: &mut Rng) -> Links {
     let positions: Vec<_> = (0..nodes).map(|_| (rng.below(1_000), rng.below(1_000))).collect();
     let mut radius = u64::from(radius.max(1));
     loop {
@@ -147,7 +148,7 @@ fn radio(nodes: usize, honest: &BTreeSet<usize>, radius: u16, rng: &mut Rng) -> 
     }
 }
 
-fn islands(nodes: usize, honest: &BTreeSet<usize>, count: usize) -> Links {
+fn islands(nodes: usize, honest: &SortedSet<usize>, count: usize) -> Links {
     let island = |node: usize| node * count / nodes.max(1);
     let mut links = Links::new();
     let mut ends: Vec<usize> = Vec::new();
@@ -161,10 +162,10 @@ fn islands(nodes: usize, honest: &BTreeSet<usize>, count: usize) -> Links {
 }
 
 /// Adds links between honest nodes until they are connected.
-fn join(links: &mut Links, honest: &BTreeSet<usize>) {
+fn join(links: &mut Links, honest: &SortedSet<usize>) {
     let Some(first) = honest.first() else { return };
     loop {
-        let near: BTreeSet<usize> =
+        let near: SortedSet<usize> =
             reached(links, honest, *first).into_iter().map(|(node, _)| node).collect();
         let Some(far) = honest.difference(&near).next() else { return };
         let last = near.last().copied().unwrap_or(*first);
@@ -188,7 +189,7 @@ mod tests {
         ] {
             for seed in 0..20 {
                 let mut rng = Rng::new([seed; 32]);
-                let honest: BTreeSet<usize> = (0..30).filter(|node| node % 3 != 0).collect();
+                let honest: SortedSet<usize> = (0..30).filter(|node| node % 3 != 0).collect();
                 let links = topology.links(30, &honest, &mut rng);
                 assert!(connected(&links, &honest), "{topology:?}");
                 assert!(links.iter().all(|(one, other)| one < other && *other < 30));

@@ -1,8 +1,9 @@
 //! How often the aimed draws of a swarm reach their goals. The checks of a rare state prove nothing
 //! if the runs that are meant to reach it usually miss.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::config::RunConfig;
 use crate::run::RunReport;
@@ -45,7 +46,7 @@ impl fmt::Display for Goal {
 
 /// Returns the goals of the drawn runs among `reports`.
 pub fn goals<'a>(reports: impl IntoIterator<Item = &'a RunReport>) -> Vec<Goal> {
-    let mut goals = BTreeMap::new();
+    let mut goals = SortedMap::new();
     for report in reports.into_iter().filter(|it| it.violation.is_none()) {
         let (drawn, aim) = RunConfig::drawn_with_aim(report.config.seed);
         let Some(aim) = aim.filter(|_| drawn == report.config) else { continue };

@@ -1,7 +1,7 @@
 //! Compares a swarm of drawn runs with the usual behaviour of the core. A single run has to allow for
 //! bad luck, but medians over many runs are stable, and common rejections always occur.
 
-use std::collections::BTreeMap;
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::coverage;
 use crate::run::RunReport;
@@ -54,7 +54,7 @@ pub(crate) fn missing_guards(drawn: &[&RunReport]) -> Vec<String> {
     if drawn.len() < RUNS {
         return Vec::new();
     }
-    let counters: BTreeMap<_, _> = drawn.iter().flat_map(|it| it.counters.clone()).collect();
+    let counters: SortedMap<_, _> = drawn.iter().flat_map(|it| it.counters.clone()).collect();
     coverage::missed_common(&counters).into_iter().map(str::to_owned).collect()
 }
 

@@ -4,8 +4,7 @@
 //! Nodes count the variants themselves, with exhaustive matches. Each variant is a counter of the
 //! run, under a name such as `Rejection::NoAccount`.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::simulation::counted_variants;
 
 use crate::world::World;
@@ -91,7 +90,7 @@ pub fn is_variant(counter: &str) -> bool {
 }
 
 /// Returns the variants that these counters lack, although runs can trigger them.
-pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
+pub fn missed(counters: &SortedMap<String, u64>) -> Vec<&'static str> {
     let is_reachable = |name: &&str| UNREACHABLE.iter().all(|(listed, _)| listed != name);
     let variants = counted_variants().into_iter().filter(is_reachable);
     variants.filter(|name| !counters.contains_key(*name)).collect()
@@ -99,12 +98,12 @@ pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
 
 /// Returns the variants that these counters lack, although many drawn runs trigger them. Their guard
 /// is probably gone.
-pub fn missed_common(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
+pub fn missed_common(counters: &SortedMap<String, u64>) -> Vec<&'static str> {
     missed(counters).into_iter().filter(|name| !RARE.contains(name)).collect()
 }
 
 /// Returns summary lines that list the rejections and faults missing from these counters.
-pub fn summary(counters: &BTreeMap<String, u64>) -> Vec<String> {
+pub fn summary(counters: &SortedMap<String, u64>) -> Vec<String> {
     let variants = counted_variants();
     let reached = variants.iter().filter(|name| counters.contains_key(**name)).count();
     let mut lines =
@@ -143,6 +142,6 @@ mod tests {
         ];
         assert_eq!(summary(&counters), expected);
         assert_eq!(missed_common(&counters), ["Fault::BadShare"]);
-        assert_eq!(summary(&BTreeMap::new()).len(), 2 + UNREACHABLE.len());
+        assert_eq!(summary(&SortedMap::new()).len(), 2 + UNREACHABLE.len());
     }
 }

@@ -1,8 +1,7 @@
 //! Rare states that a large swarm must reach. A check proves nothing if no run ever comes near what
 //! it forbids, so a large swarm that misses one of these states fails.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Bet;
 
 use crate::adversary;
@@ -195,7 +194,7 @@ pub const STATES: &[&str] = &[
 ];
 
 /// Returns all kinds of bets. A large swarm must make a bet of each.
-pub fn kinds() -> BTreeSet<String> {
+pub fn kinds() -> SortedSet<String> {
     Bet::all().map(kind).collect()
 }
 
@@ -211,9 +210,9 @@ pub fn unreached(drawn: &[&RunReport]) -> Vec<String> {
     if (drawn.len() as u64) < RUNS {
         return Vec::new();
     }
-    let mut counters = BTreeMap::<&str, u64>::new();
-    let mut bet_on = BTreeSet::new();
-    let mut followed = BTreeSet::new();
+    let mut counters = SortedMap::<&str, u64>::new();
+    let mut bet_on = SortedSet::new();
+    let mut followed = SortedSet::new();
     for report in drawn {
         for (name, count) in &report.counters {
             *counters.entry(name).or_default() += count;

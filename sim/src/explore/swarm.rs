@@ -1,12 +1,12 @@
 //! Many runs and their summary. Runs do not depend on each other, so a swarm can be split without
 //! coordination: shard i of m runs the seeds s with s mod m = i, and the reports are merged later.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_protocol::collections::SortedMap;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, add_faces, is_fair};
@@ -55,15 +55,15 @@ pub struct Summary {
     /// Frame counts by outcome.
     pub traffic: Traffic,
     /// Number of occurrences of each fault and rare state.
-    pub counters: BTreeMap<String, u64>,
+    pub counters: SortedMap<String, u64>,
     /// Number of times that hostile nodes followed each strategy.
-    pub followed: BTreeMap<String, u64>,
+    pub followed: SortedMap<String, u64>,
     /// Slowest recovery: the share of the time allowed that it took, in thousandths, and its seed.
     pub slowest: Option<(u64, u64)>,
     /// Seeds of the failed runs, by failure message.
-    pub failures: BTreeMap<String, Vec<u64>>,
+    pub failures: SortedMap<String, Vec<u64>>,
     /// The failed check of each seed. The first one decides the exit code.
-    pub failed: BTreeMap<u64, Check>,
+    pub failed: SortedMap<u64, Check>,
     /// Enabled faults that never happened, and rare states that were never reached.
     pub vacuous: Vec<String>,
     /// Number of runs that passed without a bet or without a settled roll.
@@ -220,8 +220,8 @@ impl Summary {
 
 /// Counts how often each of the 36 outcomes was thrown: in total, under honest and hostile leaders,
 /// and with each strategy. The dice must be fair in each group, since nobody may influence them.
-pub fn count_faces(reports: &[RunReport]) -> BTreeMap<String, Vec<u64>> {
-    let mut faces = BTreeMap::<String, Vec<u64>>::new();
+pub fn count_faces(reports: &[RunReport]) -> SortedMap<String, Vec<u64>> {
+    let mut faces = SortedMap::<String, Vec<u64>>::new();
     for report in reports {
         let Tally { faces: all, faces_of_hostile: hostile, .. } = &report.tally;
         let honest: Vec<u64> =

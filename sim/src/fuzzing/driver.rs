@@ -1,12 +1,13 @@
 //! A driver for one node that checks after every event that the node obeys its interface contract.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{LazyLock, OnceLock};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, rules};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::cluster::{Disk, Machine};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Vote;
 use bitcraps_protocol::event::{
     Action, Command, CommandError, CommandId, Event, LinkId, Notice, Record, RecordKey,
@@ -81,7 +82,7 @@ pub(super) struct Driver {
     machine: Machine<Node>,
     /// Must do exactly the same as `node`.
     double: Option<Node>,
-    links: BTreeMap<LinkId, Link>,
+    links: SortedMap<LinkId, Link>,
     /// Own votes in the journal, by position.
     votes: Vec<(usize, Vote)>,
     /// Requests for records that have not been answered.
@@ -201,7 +202,7 @@ impl Driver {
             founded,
             index,
             double: checked.then(&node).transpose()?,
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             votes: votes.collect(),
             machine: Machine { process: Some(node()?), disk, keys: kept, ..Machine::default() },
             loads: VecDeque::new(),

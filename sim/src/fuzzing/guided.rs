@@ -17,9 +17,8 @@ pub(super) fn seeds(target: &str, length: usize) -> Vec<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
-
     use bitcraps_protocol::chain::TableId;
+    use bitcraps_protocol::collections::{SortedMap, SortedSet};
     use bitcraps_protocol::craps::Bet;
     use bitcraps_protocol::rng::Rng;
     use bitcraps_protocol::testing::sampling::choose;
@@ -31,7 +30,7 @@ mod tests {
     /// The chains of dependent operations in one input, named by their last link.
     #[derive(Default)]
     struct Chains {
-        found: BTreeSet<&'static str>,
+        found: SortedSet<&'static str>,
         previous: Option<Table>,
     }
 
@@ -66,7 +65,7 @@ mod tests {
     fn compare_modes(kinds: usize, length: usize, chains_of: impl Fn(&[u8]) -> Chains) {
         let inputs = choose(24, 100);
         let [unguided, guided] = [&[][..], PREFIX].map(|prefix| {
-            let (mut rng, mut counts) = (Rng::new([1; 32]), BTreeMap::<_, usize>::new());
+            let (mut rng, mut counts) = (Rng::new([1; 32]), SortedMap::<_, usize>::new());
             for _ in 0..inputs {
                 let mut input = vec![60; length];
                 rng.fill(&mut input[1..]);

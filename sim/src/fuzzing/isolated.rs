@@ -60,8 +60,9 @@ mod tests {
     #[test]
     fn every_test_has_a_position_and_a_name_of_its_own() {
         for suite in [Suite::Components, Suite::Conformance] {
-            let names =
-                std::collections::BTreeSet::from_iter(suite.tests().iter().map(|test| test.name));
+            let names = bitcraps_protocol::collections::SortedSet::from_iter(
+                suite.tests().iter().map(|test| test.name),
+            );
             assert_eq!([names.len(), seeds(suite).len()], [suite.tests().len(); 2]);
         }
     }

@@ -1,8 +1,9 @@
 //! Plays a [`Plan`]: runs the programs of the host and the guests, and inflicts the incidents.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Table;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::host::{Command, Input};
@@ -53,7 +54,7 @@ pub(super) struct Game<'a> {
     /// The number of the night that the host wants, which may be the one after it.
     pub(super) latest_number: u32,
     /// The lengths of a round that the host has chosen at any time.
-    pub(super) chosen_come_outs: BTreeSet<u32>,
+    pub(super) chosen_come_outs: SortedSet<u32>,
     /// The height at which the host's node last asked for records.
     pub(super) followed_at: u64,
     backup: Option<(Backup, Files)>,
@@ -100,7 +101,7 @@ impl<'a> Game<'a> {
         });
         Self {
             people: people.collect(),
-            chosen_come_outs: BTreeSet::from([plan.come_outs]),
+            chosen_come_outs: SortedSet::from([plan.come_outs]),
             plan,
             host_node,
             host: None,

@@ -1,12 +1,12 @@
 //! A guest's program: it plays from what its own node proves, and executes the steps of the real
 //! [`NightGuest`].
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::game::{Claim, Game, GameOperation};
 use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Chips, Number, Phase, Player, Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
@@ -43,7 +43,7 @@ pub(super) struct Guest {
     /// The flaws of `nights`. Enter them to give it an input.
     pub(super) simulation: Simulation,
     /// The scores and the verdict of each tournament, as they were last shown.
-    pub(super) reports: BTreeMap<NightId, Report>,
+    pub(super) reports: SortedMap<NightId, Report>,
     /// The life of the process beside which it runs.
     pub(super) life: u32,
     machine: usize,
@@ -94,7 +94,7 @@ impl Guest {
             },
             nights: NightGuest::new(GuestSetup { keeps_receipts: true, rolls }),
             simulation: Simulation { flaws, ..Simulation::default() },
-            reports: BTreeMap::new(),
+            reports: SortedMap::new(),
             life,
             machine,
             host,

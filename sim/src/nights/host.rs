@@ -1,11 +1,12 @@
 //! The host's program: it opens a night as `bitcraps host` does, and then executes the steps of the
 //! real [`NightHost`].
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Operation, TableAction, TableEntry, TableId, rules};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Chips, Round, Rules};
 use bitcraps_protocol::event::{Command as NodeCommand, CommandId, Notice};
 use bitcraps_protocol::night::director::Settings;
@@ -33,11 +34,11 @@ pub(super) struct Host {
     /// The night after the latest step.
     pub(super) shown: Option<Shown>,
     /// The machine's latest record of each night.
-    pub(super) published: BTreeMap<NightId, Record>,
+    pub(super) published: SortedMap<NightId, Record>,
     /// The time at which the machine started.
     pub(super) began_at: Option<Time>,
     /// The host's commands that have no reply yet.
-    pub(super) commands: BTreeMap<u64, Command>,
+    pub(super) commands: SortedMap<u64, Command>,
     /// The inputs that the machine has yet to get.
     pub(super) inputs: VecDeque<Input>,
     /// The life of the process beside which it runs.

@@ -12,9 +12,9 @@ mod liar;
 mod plan;
 mod verdict;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::Keypair;
 use serde::{Deserialize, Serialize};
 
@@ -130,7 +130,7 @@ pub(crate) fn host_of(roles: &Roles) -> usize {
 
 /// Changes the genesis's `balances` for a tournament. The roles can depend on the genesis, so every
 /// validator gets enough to host.
-pub(crate) fn fund(config: &RunConfig, balances: &mut BTreeMap<usize, u64>) {
+pub(crate) fn fund(config: &RunConfig, balances: &mut SortedMap<usize, u64>) {
     if config.tournament.is_some() {
         balances.extend((0..config.nodes.into()).map(|node| (node, HOST_CHIPS)));
     }

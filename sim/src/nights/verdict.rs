@@ -1,10 +1,10 @@
 //! The checks of a night: the scores against the [oracle](crate::oracle::nights), the guests' alarms
 //! against what the host has done, and the pace of the table.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Phase;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{
@@ -36,18 +36,18 @@ pub(super) struct Facts {
     pub(super) night: Option<(NightId, TableId)>,
     pub(super) opened_at: Option<Time>,
     /// The line bets that were up before a come-out, by round and player.
-    pub(super) line_bets: BTreeMap<(u64, PeerId), i64>,
+    pub(super) line_bets: SortedMap<(u64, PeerId), i64>,
     /// The first roll that the machine's latest record lacks.
     pub(super) scored_until: u64,
     /// The players whom the host has chosen to ban.
-    pub(super) expelled: BTreeSet<PeerId>,
+    pub(super) expelled: SortedSet<PeerId>,
     /// Those of them who were removed, or about to be, when the machine last showed the open table.
-    pub(super) banned: BTreeSet<PeerId>,
+    pub(super) banned: SortedSet<PeerId>,
     /// The players whom the host has chosen to readmit, which a close can hide from the machine.
-    pub(super) readmitted: BTreeSet<PeerId>,
+    pub(super) readmitted: SortedSet<PeerId>,
     /// Whether a restore may have left no state or record with a ban, which a closed table hides.
     pub(super) may_lose_ban: bool,
-    pub(super) forgotten: BTreeSet<PeerId>,
+    pub(super) forgotten: SortedSet<PeerId>,
     pub(super) has_restarted: bool,
     pub(super) is_restored: bool,
     /// Whether the machine has signed no end since a restore, before another night began.
@@ -65,13 +65,13 @@ pub(super) struct Facts {
     /// Whether a guest has held a true record that the liar's later ones contradict.
     has_seen_truth: bool,
     /// The time at which each player was last linked to the host, while seated or entered.
-    linked_at: BTreeMap<PeerId, Time>,
+    linked_at: SortedMap<PeerId, Time>,
     /// The come-out for which the table was last seen taking bets.
     come_out: Option<u64>,
     /// The time since which over half of the entrants have been without a link.
     deserted_at: Option<Time>,
     /// The time since which each linked and seated page has been reading before its first stake.
-    readers: BTreeMap<PeerId, Time>,
+    readers: SortedMap<PeerId, Time>,
 }
 
 impl Game<'_> {
@@ -104,7 +104,7 @@ impl Game<'_> {
             return Ok(());
         };
         let is_thrown = table.round().0 > 1 || !matches!(table.phase(), Phase::Betting { .. });
-        let mut readers = BTreeMap::new();
+        let mut readers = SortedMap::new();
         for person in self.people.iter().filter(|person| self.competes(person)) {
             let Person { machine, key, guest, is_light, .. } = person;
             // A guest who has reloaded may have acted before.
@@ -440,12 +440,12 @@ impl Game<'_> {
                 (row.result.score, row.result.missed, row.result.skipped);
             (row.key, Entrant { score, missed: missed as i64, skipped })
         });
-        let actual = (shown.played, BTreeMap::from_iter(scores));
+        let actual = (shown.played, SortedMap::from_iter(scores));
         let expected = (results.played, results.players.clone());
         if actual != expected {
             return Err(format!("has the come-outs and scores {actual:?}, expected {expected:?}"));
         }
-        let mut taken = BTreeSet::new();
+        let mut taken = SortedSet::new();
         for key in results.players.keys() {
             let place = rows.iter().find(|row| row.key == *key).and_then(|row| row.place);
             let is_right = match (place, night.places(results, *key)) {

@@ -1,10 +1,9 @@
 //! Checks the notices that nodes send their clients against the chain. A notice about a height
 //! that the oracle has not reached waits until it has.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandError, CommandId, Notice};
 use bitcraps_protocol::wire::Hash;
@@ -19,14 +18,14 @@ pub(super) type Complaint = (usize, String);
 /// The chain's results, and each node's notices about them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Clients {
-    nodes: BTreeMap<usize, Client>,
-    included: BTreeMap<TransactionId, Included>,
-    rolls: BTreeMap<(TableId, Round), Roll>,
+    nodes: SortedMap<usize, Client>,
+    included: SortedMap<TransactionId, Included>,
+    rolls: SortedMap<(TableId, Round), Roll>,
     /// Transactions that a node has reported as failed.
-    failed: BTreeMap<TransactionId, (usize, CommandError)>,
+    failed: SortedMap<TransactionId, (usize, CommandError)>,
     /// Operations whose refusal a light node has confirmed, and that it has not signed again.
-    refused: BTreeMap<TransactionId, (usize, Hash)>,
-    waiting: BTreeMap<Height, Vec<(usize, Notice)>>,
+    refused: SortedMap<TransactionId, (usize, Hash)>,
+    waiting: SortedMap<Height, Vec<(usize, Notice)>>,
 }
 
 /// The client of one process.
@@ -37,8 +36,8 @@ struct Client {
     /// The newest height that it has reported.
     height: Height,
     /// Accepted commands without a result, each with the hash of its operation.
-    open: BTreeMap<CommandId, Option<Hash>>,
-    ended: BTreeSet<CommandId>,
+    open: SortedMap<CommandId, Option<Hash>>,
+    ended: SortedSet<CommandId>,
     /// Blocks with transactions that it has reported during the current event.
     executed: Vec<Height>,
 }

@@ -2,11 +2,11 @@
 //! `protocol/docs/formats.md` and `protocol/docs/dice.md` describe them.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 
 use bitcraps_protocol::beacon::generation::Deal;
 use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::chain::PendingRoll;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::Vote;
 use bitcraps_protocol::craps::Dice;
 use bitcraps_protocol::identity::{Address, Epoch, NetworkId, PeerId};
@@ -71,7 +71,7 @@ impl Verifier {
             let peer = validators.get(usize::from(vote.voter.0));
             peer.is_some_and(|peer| self.is_vote_of(peer, epoch, vote))
         };
-        let voters: BTreeSet<_> = votes.filter(is_valid).map(|vote| vote.voter).collect();
+        let voters: SortedSet<_> = votes.filter(is_valid).map(|vote| vote.voter).collect();
         voters.len() >= quorum(validators.len())
     }
 }

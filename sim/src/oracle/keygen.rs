@@ -1,7 +1,6 @@
 //! The generation of dice keys (`protocol/docs/dice.md`, "The dice key"). The zero-knowledge
 //! proofs in deals and complaints are taken as valid.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::generation::{
@@ -9,6 +8,7 @@ use bitcraps_protocol::beacon::generation::{
 };
 use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::chain::{Offence, ValidatorCard};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::wire::{List, decode};
 
@@ -121,7 +121,7 @@ impl Model {
                 restart(run, height)
             }
             Stage::Attesting { until } if is_over(run.attested.len(), members, until) => {
-                let counted: BTreeSet<ValidatorIndex> = qualified().collect();
+                let counted: SortedSet<ValidatorIndex> = qualified().collect();
                 let deals = counted.iter().map(|dealer| &*self.deals[&(key.0, key.1, *dealer)]);
                 let Some(made) = crypto::dice_key(run.version, members, deals) else {
                     return restart(run, height);
@@ -159,11 +159,11 @@ pub(super) fn begin(
         version,
         members: List::new(cards.iter().map(member).collect()).expect("at most 128 make a key"),
         stage: Stage::Dealing { until: deadline(cards.len(), height) },
-        excluded: BTreeSet::new(),
-        deals: BTreeMap::new(),
-        attested: BTreeSet::new(),
-        counted: BTreeSet::new(),
-        retired: BTreeMap::new(),
+        excluded: SortedSet::new(),
+        deals: SortedMap::new(),
+        attested: SortedSet::new(),
+        counted: SortedSet::new(),
+        retired: SortedMap::new(),
     }
 }
 

@@ -34,11 +34,11 @@ mod unattended;
 #[cfg(any(test, feature = "fuzzing-peer"))]
 mod validity;
 
-use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, Parent};
 use bitcraps_protocol::chain::{Genesis, Operation, State};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
@@ -83,11 +83,11 @@ pub struct Oracle {
     /// The final blocks, from height 1 on.
     blocks: Vec<Final>,
     /// Blocks above them, final or not.
-    candidates: BTreeMap<(Height, BlockHash), Block>,
+    candidates: SortedMap<(Height, BlockHash), Block>,
     /// Final blocks above them that wait for their ancestors.
-    ahead: BTreeMap<Height, BlockHash>,
+    ahead: SortedMap<Height, BlockHash>,
     /// Every version of every account; `None` from its removal on.
-    history: BTreeMap<(PeerId, Height), Option<Account>>,
+    history: SortedMap<(PeerId, Height), Option<Account>>,
 }
 
 /// A final block.
@@ -159,8 +159,8 @@ impl Oracle {
             compared: None,
             clients: Clients::default(),
             blocks: Vec::new(),
-            candidates: BTreeMap::new(),
-            ahead: BTreeMap::new(),
+            candidates: SortedMap::new(),
+            ahead: SortedMap::new(),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The predicted state, and how a block changes it: the opening of an epoch, coins, records of the
 //! key generation, transactions, and rolls by the house, in this order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::generation::{Deal, Generation};
@@ -12,6 +12,7 @@ use bitcraps_protocol::chain::{
     Body, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, Reconfiguration,
     SignedTransaction, Slot, TableEffect, TableId, Transaction, TransactionId, ValidatorCard,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
 use bitcraps_protocol::identity::{Epoch, PeerId};
@@ -44,26 +45,26 @@ pub(crate) struct Model {
     pub(super) cards: Arc<[ValidatorCard]>,
     /// The hash of the validators.
     pub(super) validators: Hash,
-    pub(crate) accounts: BTreeMap<PeerId, Account>,
+    pub(crate) accounts: SortedMap<PeerId, Account>,
     /// The queue of empty accounts, each with the height at which it was appended.
     pub(crate) empty: VecDeque<(PeerId, Height)>,
     pub(crate) account_limits: AccountLimits,
     /// The limits that are scaled down.
     pub(crate) scaled: Vec<LimitGroup>,
-    pub(crate) games: BTreeMap<PeerId, Game>,
+    pub(crate) games: SortedMap<PeerId, Game>,
     pub(crate) applicants: Vec<Applicant>,
-    pub(super) names: BTreeMap<PeerId, Name>,
-    pub(crate) tables: BTreeMap<TableId, OpenTable>,
+    pub(super) names: SortedMap<PeerId, Name>,
+    pub(crate) tables: SortedMap<TableId, OpenTable>,
     pub(crate) next_table: TableId,
     pub(crate) pending: Vec<PendingRoll>,
     /// The version and the hash of the dice key for new rolls.
     pub(crate) dice_key: Option<(u32, Hash)>,
-    pub(super) dice_keys: BTreeMap<(Epoch, u32), Arc<DiceKey>>,
-    pub(super) deals: BTreeMap<(Epoch, u32, ValidatorIndex), Arc<Deal>>,
+    pub(super) dice_keys: SortedMap<(Epoch, u32), Arc<DiceKey>>,
+    pub(super) deals: SortedMap<(Epoch, u32, ValidatorIndex), Arc<Deal>>,
     /// The key generations of this epoch and the next.
-    pub(super) generations: BTreeMap<Epoch, Generation>,
+    pub(super) generations: SortedMap<Epoch, Generation>,
     pub(crate) reconfiguration: Option<Reconfiguration>,
-    pub(crate) proposals: BTreeMap<PeerId, Proposal>,
+    pub(crate) proposals: SortedMap<PeerId, Proposal>,
     pub(super) ends: Vec<Arc<Decided>>,
     pub(super) effects: Effects,
 }
@@ -84,11 +85,11 @@ pub(crate) struct Effects {
     /// The events at hosted tables, in order.
     pub(crate) tables: Vec<TableEffect>,
     /// The accounts that it wrote or removed, with their earlier values.
-    pub(super) accounts: BTreeMap<PeerId, Option<Account>>,
+    pub(super) accounts: SortedMap<PeerId, Option<Account>>,
     pub(crate) removed_accounts: usize,
     pub(super) work: Work,
     pub(super) new_accounts: usize,
-    pub(super) by_sender: BTreeMap<PeerId, usize>,
+    pub(super) by_sender: SortedMap<PeerId, usize>,
 }
 
 /// A transaction in a block.
@@ -121,18 +122,18 @@ impl Model {
             empty: VecDeque::new(),
             account_limits: ACCOUNT_LIMITS,
             scaled: Vec::new(),
-            games: BTreeMap::new(),
+            games: SortedMap::new(),
             applicants: Vec::new(),
             names: heirs.filter_map(|heir| Some((heir.peer, heir.name.clone()?))).collect(),
-            tables: BTreeMap::new(),
+            tables: SortedMap::new(),
             next_table: TableId(1),
             pending: Vec::new(),
             dice_key: None,
-            dice_keys: BTreeMap::new(),
-            deals: BTreeMap::new(),
-            generations: BTreeMap::new(),
+            dice_keys: SortedMap::new(),
+            deals: SortedMap::new(),
+            generations: SortedMap::new(),
             reconfiguration: None,
-            proposals: BTreeMap::new(),
+            proposals: SortedMap::new(),
             ends: Vec::new(),
             effects: Effects::default(),
         };

@@ -1,8 +1,7 @@
 //! The model of a tournament's scores and places (`drivers/docs/reference/nights.md`, "The score").
 //! It shares no code with `protocol::night`, and reads the bets from the chain's tables.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{Bet, Dice, Moment, Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
 
@@ -14,29 +13,29 @@ pub(crate) struct Night {
     pub(crate) come_outs: u32,
     /// The line bets that were seen on the chain before their come-out, by round and player. They count
     /// whatever the host has done with them.
-    pub(crate) line_bets: BTreeMap<(u64, PeerId), i64>,
+    pub(crate) line_bets: SortedMap<(u64, PeerId), i64>,
     /// Each change of the entry list, with its first round.
     pub(crate) admissions: Vec<(u64, PeerId, bool)>,
-    pub(crate) banned: BTreeSet<PeerId>,
+    pub(crate) banned: SortedSet<PeerId>,
 }
 
 /// The results of a tournament that has ended.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Results {
-    pub(crate) players: BTreeMap<PeerId, Entrant>,
+    pub(crate) players: SortedMap<PeerId, Entrant>,
     /// The number of decided come-outs.
     pub(crate) played: u32,
     /// The number of rolls that count.
     pub(crate) rolls: u64,
     /// The names of the rules that have changed a score.
-    pub(crate) applied: BTreeSet<&'static str>,
+    pub(crate) applied: SortedSet<&'static str>,
     /// The players whose bets did not count, for lack of an entry.
-    pub(crate) ignored: BTreeSet<PeerId>,
-    listed: BTreeSet<PeerId>,
+    pub(crate) ignored: SortedSet<PeerId>,
+    listed: SortedSet<PeerId>,
     /// The line bets that were returned before their roll, and are not decided.
-    returned: BTreeMap<PeerId, i64>,
+    returned: SortedMap<PeerId, i64>,
     /// The line bets that the last roll has left on the table, without a point. Nobody has made them anew.
-    left_over: BTreeMap<PeerId, i64>,
+    left_over: SortedMap<PeerId, i64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -190,11 +189,11 @@ const fn line_decision(point: Option<u8>, total: u8) -> Option<(i64, i64)> {
 }
 
 /// Settles a roll, and lists everybody who had a seat. The model of craps checks the payouts, and no bet has a vig.
-fn plays(table: &mut Table, dice: Dice) -> BTreeMap<PeerId, Play> {
+fn plays(table: &mut Table, dice: Dice) -> SortedMap<PeerId, Play> {
     let group = |bet| usize::from(!matches!(bet, Bet::Pass | Bet::DontPass));
     let seats = table.seats().iter().map(|seat| PeerId(seat.player.0));
     let play = |player| (player, Play { line: line_bet(table, player), ..Play::default() });
-    let mut plays = BTreeMap::from_iter(seats.map(play));
+    let mut plays = SortedMap::from_iter(seats.map(play));
     for (player, bet, stake) in table.bets() {
         plays.entry(PeerId(player.0)).or_default().stakes[group(bet)] += stake.0 as i64;
     }

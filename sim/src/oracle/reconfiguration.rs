@@ -1,7 +1,6 @@
 //! Changes of validators: proposals, approvals, preparation, accusations, and the opening of the
 //! next epoch. Comments cite the rules of `protocol/docs/epochs.md`.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::generation::{self, Stage};
@@ -9,6 +8,7 @@ use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{
     Accusation, Change, Offence, Preparation, Proposal, Reconfiguration, ValidatorCard,
 };
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Decided, Statement};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::wire::{Hash, List, decode};
@@ -124,7 +124,7 @@ impl Model {
         let mut cards: Vec<ValidatorCard> = self.cards.iter().filter_map(keep).collect();
         cards.extend(joining);
         require(
-            BTreeSet::from_iter(peers(&cards)).len() == cards.len(),
+            SortedSet::from_iter(peers(&cards)).len() == cards.len(),
             "a validator is named twice",
         )?;
         require((1..=MOST_VALIDATORS).contains(&cards.len()), "too few or too many validators")?;

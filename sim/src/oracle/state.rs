@@ -1,11 +1,11 @@
 //! Compares a node's state with the model, entry by entry, and recomputes the state root
 //! (`protocol/docs/formats.md`, "The chain"). Only entries that changed are hashed again.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use bitcraps_protocol::chain::{EmptyAccount, EmptyAccounts, State, StateEntry, StateKey, TableId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Hash;
@@ -21,29 +21,29 @@ pub(super) const BUCKETS: usize = 4096;
 /// The last state that matched the model, with its Merkle tree.
 #[derive(Clone, Debug)]
 pub(crate) struct Comparison {
-    entries: BTreeMap<StateKey, StateEntry>,
+    entries: SortedMap<StateKey, StateEntry>,
     /// The predictions that the tables in `entries` matched.
-    tables: BTreeMap<TableId, Arc<Table>>,
-    leaves: BTreeMap<usize, BTreeMap<StateKey, Hash>>,
+    tables: SortedMap<TableId, Arc<Table>>,
+    leaves: SortedMap<usize, SortedMap<StateKey, Hash>>,
     /// The tree over the buckets; the children of node i are 2i and 2i + 1.
-    nodes: BTreeMap<usize, Hash>,
+    nodes: SortedMap<usize, Hash>,
     /// The hash of an empty subtree of each height, which `nodes` leaves out.
     empty: Vec<Hash>,
     /// The keys that the current comparison has found, and the buckets that it has changed.
     found: Vec<StateKey>,
-    changed: BTreeSet<usize>,
+    changed: SortedSet<usize>,
 }
 
 impl Comparison {
     pub(crate) fn new() -> Self {
         Self {
-            entries: BTreeMap::new(),
-            tables: BTreeMap::new(),
-            leaves: BTreeMap::new(),
-            nodes: BTreeMap::new(),
+            entries: SortedMap::new(),
+            tables: SortedMap::new(),
+            leaves: SortedMap::new(),
+            nodes: SortedMap::new(),
             empty: empty_subtrees(),
             found: Vec::new(),
-            changed: BTreeSet::new(),
+            changed: SortedSet::new(),
         }
     }
 
@@ -203,7 +203,7 @@ impl Comparison {
         }
     }
 
-    fn change_bucket(&mut self, key: &StateKey) -> &mut BTreeMap<StateKey, Hash> {
+    fn change_bucket(&mut self, key: &StateKey) -> &mut SortedMap<StateKey, Hash> {
         let bucket = bucket_of(key);
         self.changed.insert(bucket);
         self.leaves.entry(bucket).or_default()
@@ -211,7 +211,7 @@ impl Comparison {
 
     fn root(&mut self) -> Hash {
         if self.found.len() < self.entries.len() {
-            let found: BTreeSet<&StateKey> = self.found.iter().collect();
+            let found: SortedSet<&StateKey> = self.found.iter().collect();
             let gone: Vec<_> =
                 self.entries.keys().filter(|key| !found.contains(key)).copied().collect();
             for key in gone {
@@ -219,7 +219,7 @@ impl Comparison {
                 self.change_bucket(&key).remove(&key);
             }
         }
-        let mut parents = BTreeSet::new();
+        let mut parents = SortedSet::new();
         for bucket in std::mem::take(&mut self.changed) {
             let root = merkle_root(self.leaves[&bucket].values().copied().collect());
             self.nodes.insert(BUCKETS + bucket, root);

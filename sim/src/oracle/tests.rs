@@ -1,7 +1,6 @@
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{Body, Change, Nonce, Operation, Rejection, TableId, Transaction};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Bet, Dice, Outcome, Round, Rules, TableEvent};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::rng::Rng;
@@ -56,7 +55,7 @@ fn verdict_on_transaction(
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
-    let mut outcomes = BTreeSet::new();
+    let mut outcomes = SortedSet::new();
     for seed in 0..120 {
         let mut rng = Rng::new([seed; 32]);
         let mut below = |end| rng.below(end);
@@ -71,8 +70,8 @@ fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
     }
     // Of a family of bets, some number must have won and some must have lost.
     let kind = crate::sometimes::kind;
-    let seen: BTreeSet<_> = outcomes.into_iter().map(|(bet, won)| (kind(bet), won)).collect();
-    let all: BTreeSet<_> =
+    let seen: SortedSet<_> = outcomes.into_iter().map(|(bet, won)| (kind(bet), won)).collect();
+    let all: SortedSet<_> =
         Bet::all().flat_map(|bet| [(kind(bet), true), (kind(bet), false)]).collect();
     assert_eq!(all.difference(&seen).collect::<Vec<_>>(), Vec::<&(String, bool)>::new());
 }
@@ -80,7 +79,7 @@ fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_model_keeps_up_hosted_tables_like_the_core() {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for seed in 0..24 {
         let mut rng = Rng::new([seed; 32]);
         let mut below = |end| rng.below(end);

@@ -2,10 +2,10 @@
 //! `protocol/docs/epochs.md`.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{Change, Operation, Proposal, State, rules};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::BlockTime;
 
@@ -19,8 +19,8 @@ pub(crate) const PROPOSAL_MS: u64 = 14 * 86_400_000;
 pub(crate) struct Governance {
     rules: u32,
     validators: usize,
-    marked: BTreeSet<PeerId>,
-    proposals: BTreeMap<PeerId, Proposal>,
+    marked: SortedSet<PeerId>,
+    proposals: SortedMap<PeerId, Proposal>,
     /// The rules of the epoch that is being prepared.
     prepared_rules: Option<u32>,
     has_stranded_rolls: bool,

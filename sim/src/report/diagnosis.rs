@@ -1,11 +1,11 @@
 //! What the sound nodes of a run say about it: their diagnostics by reason, and the longest pause
 //! with its cause. These are the explanations that a real node logs.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::Time;
@@ -21,7 +21,7 @@ pub struct Diagnosis {
     /// The longest failed view, stall, or wait of all dice, at the nodes with the newest block.
     pub longest_pause: Option<Pause>,
     /// The number of diagnostics of all sound nodes, by `kind/reason`.
-    pub counts: BTreeMap<String, u64>,
+    pub counts: SortedMap<String, u64>,
     /// The events of a script in which validators go back in time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub script: Vec<ScriptEvent>,
@@ -30,7 +30,7 @@ pub struct Diagnosis {
     pub first_block_us: Option<u64>,
     /// How often the simulator did something for a node that takes a person in a real network.
     #[serde(default)]
-    pub operator_steps: BTreeMap<String, u64>,
+    pub operator_steps: SortedMap<String, u64>,
 }
 
 /// A step of a script or one of its effects, such as a backup, a restore, a jump or a reset.
@@ -76,7 +76,7 @@ impl fmt::Display for Pause {
 /// Collects a [`Diagnosis`]. It never changes the run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Collector {
-    counts: BTreeMap<(&'static str, &'static str), u64>,
+    counts: SortedMap<(&'static str, &'static str), u64>,
     longest: Option<Pause>,
     /// The view of the newest final block, and its time.
     newest: (View, Time),
@@ -85,14 +85,14 @@ pub(crate) struct Collector {
     dice_wait: Option<OpenPause>,
     script: Vec<ScriptEvent>,
     first_block: Option<Time>,
-    operator_steps: BTreeMap<String, u64>,
+    operator_steps: SortedMap<String, u64>,
 }
 
 #[derive(Clone, Debug)]
 struct OpenPause {
     from: Time,
     /// How often each description was given, by cause.
-    causes: BTreeMap<&'static str, BTreeMap<String, u32>>,
+    causes: SortedMap<&'static str, SortedMap<String, u32>>,
 }
 
 impl Collector {
@@ -204,7 +204,7 @@ impl Collector {
 }
 
 fn extend(pause: &mut Option<OpenPause>, from: Time, cause: &'static str, why: &dyn fmt::Display) {
-    let pause = pause.get_or_insert(OpenPause { from, causes: BTreeMap::new() });
+    let pause = pause.get_or_insert(OpenPause { from, causes: SortedMap::new() });
     pause.from = pause.from.min(from);
     *pause.causes.entry(cause).or_default().entry(why.to_string()).or_default() += 1;
 }

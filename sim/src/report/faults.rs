@@ -1,7 +1,8 @@
 //! Timed faults and lists of nodes in words, for the report of a run and for its page.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::decision::TimedFault;
 use crate::diagnosis::ScriptEvent;
@@ -25,7 +26,7 @@ pub struct Described {
 /// 1.
 pub fn describe(faults: &[(u64, TimedFault)], script: &[ScriptEvent]) -> Vec<Described> {
     let start = script.first().map_or(u64::MAX, |event| event.at_us);
-    let (mut numbers, mut partitions) = (BTreeMap::new(), 0);
+    let (mut numbers, mut partitions) = (SortedMap::new(), 0);
     let described = faults.iter().filter(|(at, _)| *at < start).filter_map(|(at, fault)| {
         if let TimedFault::Cut { id, .. } = fault {
             partitions += 1;

@@ -1,11 +1,11 @@
 //! The rules and the dice keys that runs have tested. They are counted in the final blocks, because
 //! a network may never reach the rules of its configuration.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::Epoch;
 use serde::Serialize;
 
@@ -43,20 +43,20 @@ const SKIPPABLE: [&str; 6] = [
 #[non_exhaustive]
 pub struct Tested {
     /// The versions of the simulator that made the runs.
-    pub versions: BTreeSet<String>,
+    pub versions: SortedSet<String>,
     /// Number of final blocks under each version of the rules.
-    pub blocks_by_rules: BTreeMap<u32, u64>,
+    pub blocks_by_rules: SortedMap<u32, u64>,
     /// Number of final blocks with a dealt dice key.
     pub blocks_with_dealt_key: u64,
     /// Number of final blocks with a dice key that the validators generated.
     pub blocks_with_generated_key: u64,
     /// The configured rules of runs that recorded no block: those that ended before the first one, and
     /// those stored by 0.4.0 or earlier.
-    pub rules_without_blocks: BTreeSet<u32>,
+    pub rules_without_blocks: SortedSet<u32>,
     /// The reasons for older rules that were neither requested by number nor drawn.
-    pub reasons: BTreeSet<String>,
+    pub reasons: SortedSet<String>,
     /// Number of times that each check was skipped, if it was.
-    pub skipped_checks: BTreeMap<String, u64>,
+    pub skipped_checks: SortedMap<String, u64>,
     /// Number of runs with [ineffective faults](RunReport::ineffective_faults).
     pub runs_with_ineffective_faults: u64,
 }

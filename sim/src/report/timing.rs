@@ -1,11 +1,11 @@
 //! Measures the latencies that players see: from a command to its final block, and from a roll
 //! command to its dice. A wait that ends in another way leaves a sample too.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::time::Time;
@@ -57,18 +57,18 @@ pub struct Percentiles {
 #[derive(Debug, Default)]
 pub struct Stopwatch {
     /// The commands that light nodes have neither accepted nor refused yet.
-    queued: BTreeMap<(usize, CommandId), Wait>,
+    queued: SortedMap<(usize, CommandId), Wait>,
     /// The accepted commands, by their transaction.
-    commands: BTreeMap<(usize, CommandId), Wait>,
-    rolls: BTreeMap<(usize, TableId, Round), DiceWait>,
+    commands: SortedMap<(usize, CommandId), Wait>,
+    rolls: SortedMap<(usize, TableId, Round), DiceWait>,
     /// The newest final block.
     newest: (Height, View),
     /// When each block first became final, in microseconds.
     blocks: Vec<u64>,
     /// The longest view timeout after each of those times, in microseconds.
-    timeouts: BTreeMap<u64, u64>,
+    timeouts: SortedMap<u64, u64>,
     /// When each roll was first settled, with the view of the newest block.
-    settled: BTreeMap<(TableId, Round), (u64, View)>,
+    settled: SortedMap<(TableId, Round), (u64, View)>,
     /// Whether the recovery has begun, which stops validators.
     is_play_over: bool,
     /// The samples of [`Timing::to_final`], in the order of time.
@@ -170,8 +170,9 @@ impl Stopwatch {
     /// show the dice.
     pub(crate) fn stopped(&mut self, now: Time, node: usize) {
         for waits in [&mut self.queued, &mut self.commands] {
-            let lost = waits.extract_if(.., |_, wait| wait.node == node);
-            self.unsuccessful.extend(lost.map(|(_, wait)| wait.end(now, Outcome::Stopped)));
+            let lost = waits.take_if(|_, wait| wait.node == node);
+            self.unsuccessful
+                .extend(lost.into_values().map(|wait| wait.end(now, Outcome::Stopped)));
         }
     }
 

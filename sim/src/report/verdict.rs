@@ -1,9 +1,9 @@
 //! Validity of a run beyond its checks: whether the requested events happened, and whether a
 //! violation is to be expected.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
+use bitcraps_protocol::collections::SortedSet;
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Faults, RunConfig};
@@ -124,7 +124,7 @@ impl Requested {
         if self.among_drawn.is_none() || reports.len() >= DRAWN_RUNS {
             missing.extend(missing_frame_faults(reports));
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         missing.retain(|name| seen.insert(name.clone()));
         missing
     }

@@ -1,8 +1,7 @@
 //! Chooses bets that a table accepts, and operations on bets that are up.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Player, Table};
 use bitcraps_protocol::rng::Rng;
 
@@ -24,7 +23,7 @@ pub(super) struct Bets {
 
 impl Bets {
     pub(super) fn new() -> Self {
-        let mut kinds = BTreeMap::<String, Vec<Bet>>::new();
+        let mut kinds = SortedMap::<String, Vec<Bet>>::new();
         Bet::all().for_each(|bet| kinds.entry(sometimes::kind(bet)).or_default().push(bet));
         Self { all: Bet::all().collect(), by_kind: kinds.into_values().collect() }
     }

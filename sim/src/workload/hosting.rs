@@ -1,9 +1,9 @@
 //! Honest behaviour at hosted tables: owners use their tools, and players vanish and come back.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Player, Round, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::rng::Rng;
@@ -18,7 +18,7 @@ const ABSENCES_MS: [u64; 3] = [500, 2_000, 15_000];
 
 /// The players who have vanished, by node, with the time at which each comes back.
 #[derive(Debug, Default)]
-pub(super) struct Absences(BTreeMap<usize, Time>);
+pub(super) struct Absences(SortedMap<usize, Time>);
 
 impl Absences {
     pub(super) fn has_vanished(&self, world: &World, node: usize) -> bool {

@@ -3,10 +3,10 @@
 //! A block creates at most 64 accounts, so paying ten thousand players in advance would take longer
 //! than most runs. Regulars are paid at once, and the others when their first turn comes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -27,7 +27,7 @@ const MAX_PENDING: usize = 32;
 #[derive(Debug, Default)]
 pub(super) struct Newcomers {
     /// The players who have had no turn since they were paid, with the time of the payment.
-    paid: BTreeMap<usize, Time>,
+    paid: SortedMap<usize, Time>,
     /// The node that was last asked to pay.
     payer: usize,
 }

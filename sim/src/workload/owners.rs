@@ -2,13 +2,12 @@
 //! do with `bitcraps network`: one proposes, the others approve, and some withdraw an approval.
 //! Players join and leave the set.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::block::{Closing, Height};
 use bitcraps_protocol::chain::{
     Change, JOINING, Operation, Reconfiguration, State, ValidatorCard, rules,
 };
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
@@ -62,9 +61,9 @@ pub struct Owners {
     redraws: bool,
     wish: Option<Wish>,
     /// The requests to upgrade, by node, life, rules and occasion.
-    asked: BTreeSet<(usize, u32, u32, (Epoch, u64))>,
+    asked: SortedSet<(usize, u32, u32, (Epoch, u64))>,
     /// The same by node and rules, which is never cleared.
-    requested: BTreeSet<(usize, u32)>,
+    requested: SortedSet<(usize, u32)>,
     /// The completed changes.
     pub changed: Vec<Changed>,
 }

@@ -1,8 +1,7 @@
 //! Regulars: players who go straight to a table, and bet and throw without a pause.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::{Operation, State, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{self, Bet, Chips, Phase, Round, Rules, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::rng::Rng;
@@ -30,7 +29,7 @@ const SAMPLED_GUESTS: usize = 11;
 pub(super) struct Regulars {
     /// The node indexes of the honest players. The first ones open the tables.
     nodes: Vec<usize>,
-    acted: BTreeMap<usize, (TableId, Round)>,
+    acted: SortedMap<usize, (TableId, Round)>,
 }
 
 impl Regulars {
@@ -44,7 +43,7 @@ impl Regulars {
             let step = guests.len().div_ceil(tables * SAMPLED_GUESTS).max(1);
             nodes.extend(guests.into_iter().step_by(step));
         }
-        Self { nodes, acted: BTreeMap::new() }
+        Self { nodes, acted: SortedMap::new() }
     }
 
     /// Returns their node indexes.

@@ -1,9 +1,9 @@
 //! Plays on until every hostile strategy has acted, and explains why one has not.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::node;
 
 use super::{POLL_INTERVAL, SMALL_NODES};
@@ -84,7 +84,7 @@ pub(crate) fn wait(world: &World) -> Option<String> {
 impl RunReport {
     /// Returns the strategies of hostile validators that never acted, each with the reason. It is
     /// empty after a violation, which ends a run early.
-    pub fn idle_strategies(&self) -> BTreeMap<&'static str, &'static str> {
+    pub fn idle_strategies(&self) -> SortedMap<&'static str, &'static str> {
         let is_idle =
             |it: &&Strategy| self.violation.is_none() && !self.followed.contains_key(it.name);
         let reason = |strategy: &Strategy| match obstacle(&self.config, strategy) {
@@ -147,7 +147,7 @@ mod tests {
 
         let outcome = short(&strategies, true).run();
         let report = &outcome.report;
-        assert_eq!((&report.violation, report.idle_strategies()), (&None, BTreeMap::new()));
+        assert_eq!((&report.violation, report.idle_strategies()), (&None, SortedMap::new()));
         let saved = RunConfig::from_json(&serde_json::to_string(report).unwrap()).unwrap();
         let again =
             replay(&saved, &outcome.decisions, Watch::default(), None, &Extensions::default(), 1);

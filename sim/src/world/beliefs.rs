@@ -4,10 +4,9 @@
 //! A light node may learn of a block from a hostile node before any sound node has it. Such a
 //! belief is checked when a sound node reaches its height.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::{BlockHash, Height};
 use bitcraps_protocol::chain::{State, StateEntry, StateKey, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::Notice;
 
@@ -33,11 +32,11 @@ pub(super) enum Belief {
 /// The final chain, and the beliefs that are ahead of it. It stays empty without light nodes.
 #[derive(Debug, Default)]
 pub(super) struct Beliefs {
-    blocks: BTreeMap<Height, BlockHash>,
+    blocks: SortedMap<Height, BlockHash>,
     /// The accounts, tables and games after recent blocks.
-    entries: BTreeMap<Height, BTreeMap<StateKey, StateEntry>>,
+    entries: SortedMap<Height, SortedMap<StateKey, StateEntry>>,
     newest: Option<(Height, State)>,
-    ahead: BTreeMap<Height, Vec<(usize, Belief)>>,
+    ahead: SortedMap<Height, Vec<(usize, Belief)>>,
 }
 
 impl Beliefs {

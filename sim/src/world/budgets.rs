@@ -2,11 +2,12 @@
 //! to light nodes, the check that a pending transaction is relayed once, and the counts of exceeded
 //! budgets.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::cluster::edge_of;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::{Event, LinkId};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::{self, Allowance, Rate};
@@ -38,12 +39,12 @@ const OVERLOAD_ALLOWANCE: Allowance = Allowance {
 #[derive(Debug, Default)]
 pub(super) struct Budgets {
     /// The held frames of each link, with their arrival times.
-    held: BTreeMap<LinkId, VecDeque<(Time, Bytes)>>,
+    held: SortedMap<LinkId, VecDeque<(Time, Bytes)>>,
     /// The transactions that hostile players have re-signed, each with the nodes that have relayed
     /// it and still hold it.
-    re_signed: BTreeMap<TransactionId, BTreeSet<usize>>,
+    re_signed: SortedMap<TransactionId, SortedSet<usize>>,
     /// The budgets that each node's links exceeded after its last event.
-    exceeded: BTreeMap<usize, Vec<(PeerId, LinkBudget)>>,
+    exceeded: SortedMap<usize, Vec<(PeerId, LinkBudget)>>,
 }
 
 /// Scales the budgets of links down, if the run asks for that.

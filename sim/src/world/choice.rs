@@ -1,8 +1,7 @@
 //! Networks in which nodes choose their own links: the world advertises reachable nodes to them,
 //! and executes their dials.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::{CloseReason, Endpoint, Event};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -76,7 +75,7 @@ impl World {
         let up = (0..self.pairs.len()).map(|pair| &self.pairs[pair]).filter(|it| it.is_up());
         let links: Links =
             up.map(|it| (it.ends[0].min(it.ends[1]), it.ends[0].max(it.ends[1]))).collect();
-        let honest: BTreeSet<usize> = (0..self.nodes.len())
+        let honest: SortedSet<usize> = (0..self.nodes.len())
             .filter(|it| self.nodes[*it].process.is_some() && !self.roles.byzantine.contains(it))
             .filter(|it| self.run_config.node_kind(*it) != NodeKind::Light)
             .collect();

@@ -1,7 +1,6 @@
 //! Checks that a light node that knows one address learns a validator's from that peer.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Event;
 use bitcraps_protocol::node::{Light, Node};
 
@@ -29,7 +28,10 @@ struct Triangle {
 
 /// Takes a light node's links down, and gives it the address of one neighbour. Requires that it
 /// links with a validator whose address that neighbour learns only afterwards.
-pub(super) fn require_contacts(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+pub(super) fn require_contacts(
+    world: &mut World,
+    core: &SortedSet<usize>,
+) -> Result<(), Violation> {
     // Radios share no addresses, and nodes that choose their links know them already.
     if world.run_config.link.datagram || world.nodes_choose() {
         return Ok(());
@@ -72,11 +74,11 @@ pub(super) fn require_contacts(world: &mut World, core: &BTreeSet<usize>) -> Res
     Ok(())
 }
 
-fn find_triangle(world: &World, core: &BTreeSet<usize>) -> Option<Triangle> {
+fn find_triangle(world: &World, core: &SortedSet<usize>) -> Option<Triangle> {
     let neighbours = |node: usize| {
         let pairs = world.pairs.of(node).iter().map(|pair| &world.pairs[*pair]);
         let ends = pairs.filter(|pair| pair.is_up()).flat_map(|pair| pair.ends);
-        ends.filter(|end| *end != node && core.contains(end)).collect::<BTreeSet<usize>>()
+        ends.filter(|end| *end != node && core.contains(end)).collect::<SortedSet<usize>>()
     };
     core.iter().find_map(|&light| {
         let validators = world.light_node(light)?.follower().validators();

@@ -5,9 +5,8 @@
 //! that is faulty or stopped, for as long as the view timeout that the nodes really have; and for
 //! content, while there is nothing to order.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::Time;
@@ -57,7 +56,7 @@ pub(super) struct Deadline {
 
 impl Deadline {
     /// Starts a deadline with `more_us` on top of the usual fixed part.
-    pub(super) fn new(world: &World, core: &BTreeSet<usize>, more_us: u64) -> Self {
+    pub(super) fn new(world: &World, core: &SortedSet<usize>, more_us: u64) -> Self {
         let (config, traffic) = (&world.run_config, &world.network.traffic);
         let lost = traffic.lost + traffic.overflowed + traffic.cut + traffic.dead;
         let is_calm = lost == 0 && world.roles.byzantine.is_empty();
@@ -101,7 +100,7 @@ impl Deadline {
     pub(super) fn advance(
         &mut self,
         world: &mut World,
-        core: &BTreeSet<usize>,
+        core: &SortedSet<usize>,
     ) -> Result<bool, Violation> {
         self.extend(world, core);
         world.run_for(LOOK_EVERY_US)?;
@@ -116,7 +115,7 @@ impl Deadline {
     pub(super) fn wait(
         mut self,
         world: &mut World,
-        core: &BTreeSet<usize>,
+        core: &SortedSet<usize>,
         missing: impl FnMut(&mut World) -> Option<String>,
     ) -> Result<(), Violation> {
         let Some(what) = self.try_wait(world, core, missing)? else { return Ok(()) };
@@ -128,7 +127,7 @@ impl Deadline {
     pub(super) fn try_wait(
         &mut self,
         world: &mut World,
-        core: &BTreeSet<usize>,
+        core: &SortedSet<usize>,
         mut missing: impl FnMut(&mut World) -> Option<String>,
     ) -> Result<Option<String>, Violation> {
         let mut is_over = false;
@@ -142,7 +141,7 @@ impl Deadline {
         Ok(None)
     }
 
-    fn extend(&mut self, world: &World, core: &BTreeSet<usize>) {
+    fn extend(&mut self, world: &World, core: &SortedSet<usize>) {
         let nodes = || core.iter().filter_map(|index| world.node(*index));
         let position = |node: &Node| (node.validators().1.epoch, node.current_view());
         let Some(front) = nodes().max_by_key(|node| position(node)) else { return };
@@ -186,7 +185,7 @@ impl World {
     }
 
     /// Returns the greatest distance between two of `nodes` that forward gossip, in links.
-    pub(super) fn diameter(&self, nodes: &BTreeSet<usize>) -> u32 {
+    pub(super) fn diameter(&self, nodes: &SortedSet<usize>) -> u32 {
         topology::diameter(&self.links, &layout::backbone(&self.run_config, nodes))
     }
 

@@ -5,9 +5,9 @@
 //! time, and a hostile node's choice by the number of its earlier choices. A decision therefore
 //! keeps its meaning when others are removed from the list.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
 
@@ -183,7 +183,7 @@ impl Decision {
 #[derive(Debug)]
 pub struct Decisions {
     source: Source,
-    chances: BTreeMap<u16, u64>,
+    chances: SortedMap<u16, u64>,
     made: Vec<Decision>,
 }
 
@@ -197,8 +197,8 @@ enum Source {
 
 #[derive(Debug)]
 struct Listed {
-    frames: BTreeMap<(u16, u16, u64), Vec<FrameFault>>,
-    choices: BTreeMap<(u16, u64), u32>,
+    frames: SortedMap<(u16, u16, u64), Vec<FrameFault>>,
+    choices: SortedMap<(u16, u64), u32>,
 }
 
 impl Decisions {
@@ -206,7 +206,7 @@ impl Decisions {
     pub fn drawn(timed: &[(u64, TimedFault)]) -> Self {
         let made =
             timed.iter().map(|(at, fault)| Decision::Timed { at: *at, fault: fault.clone() });
-        Self { source: Source::Drawn, chances: BTreeMap::new(), made: made.collect() }
+        Self { source: Source::Drawn, chances: SortedMap::new(), made: made.collect() }
     }
 
     /// Adds the faults that count from the first roll.
@@ -226,7 +226,7 @@ impl Decisions {
 
     /// Creates a source that replays exactly these decisions. Also returns the timed ones.
     pub fn listed(list: &[Decision]) -> (Self, Vec<(u64, TimedFault)>) {
-        let (mut frames, mut choices) = (BTreeMap::<_, Vec<FrameFault>>::new(), BTreeMap::new());
+        let (mut frames, mut choices) = (SortedMap::<_, Vec<FrameFault>>::new(), SortedMap::new());
         let mut timed = Vec::new();
         for decision in list {
             match decision {
@@ -242,7 +242,7 @@ impl Decisions {
             }
         }
         let source = Source::Listed(Arc::new(Listed { frames, choices }));
-        (Self { source, chances: BTreeMap::new(), made: list.to_vec() }, timed)
+        (Self { source, chances: SortedMap::new(), made: list.to_vec() }, timed)
     }
 
     /// Decides the faults of a frame: drawn with `draw`, or as listed.
@@ -283,7 +283,7 @@ impl Decisions {
 
     /// Returns a source for one node's next choices, which another thread can use.
     pub(super) fn fork(&self, node: u16) -> Self {
-        let mut chances = BTreeMap::new();
+        let mut chances = SortedMap::new();
         chances.insert(node, self.chances.get(&node).copied().unwrap_or(0));
         Self { source: self.source.clone(), chances, made: Vec::new() }
     }

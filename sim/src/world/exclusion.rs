@@ -4,10 +4,9 @@
 //! key. After the grace period none of its transactions and chat lines may be accepted, and it may
 //! learn no new block. All others must stay in, including one that was away the whole time.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
@@ -29,7 +28,7 @@ const POCKET_MONEY: Chips = Chips(1_000);
 
 /// Excludes the members that the configuration asks for, one after the other, and removes them from
 /// the core.
-pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), Violation> {
+pub(super) fn run(world: &mut World, core: &mut SortedSet<usize>) -> Result<(), Violation> {
     for outcast in world.roles.outcasts(&world.run_config) {
         let table = prepare(world, core, outcast)?;
         core.remove(&outcast);
@@ -65,7 +64,7 @@ pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), V
 /// Gives the member chips and a table to chat at. Returns the table, if it has one.
 fn prepare(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
     outcast: usize,
 ) -> Result<Option<TableId>, Violation> {
     let to = world.address(outcast);
@@ -85,7 +84,7 @@ fn prepare(
 /// Lets the richest full node pay `to`, and waits until every node of the core has a newer block.
 fn pay(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
     to: usize,
     amount: Chips,
 ) -> Result<(), Violation> {
@@ -109,9 +108,9 @@ fn pay(
 }
 
 /// Returns a member that neither validates nor connects others.
-fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
+fn dispensable(world: &World, core: &SortedSet<usize>) -> Option<usize> {
     core.range(..world.run_config.member_count()).copied().find(|node| {
-        let rest = core - &BTreeSet::from([*node]);
+        let rest = core - &SortedSet::from([*node]);
         !world.checks.validating().contains(node)
             && layout::is_connected(&world.run_config, &world.links, &rest)
     })
@@ -119,7 +118,7 @@ fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
 
 /// Lets the validators propose and approve a key without the excluded members, until every full node
 /// in `present` has it.
-fn rotate(world: &mut World, present: &BTreeSet<usize>, version: u32) -> Result<(), Violation> {
+fn rotate(world: &mut World, present: &SortedSet<usize>, version: u32) -> Result<(), Violation> {
     let mut rotation = Rotation::new(world, present, version);
     Deadline::new(world, present, 2 * RETRY_US).wait(world, present, |world| {
         let lacking = rotation.advance(world)?;
@@ -130,7 +129,7 @@ fn rotate(world: &mut World, present: &BTreeSet<usize>, version: u32) -> Result<
 /// Requires that nothing from the excluded member is accepted, and that it learns no new block.
 fn require_shut_out(
     world: &mut World,
-    members: &BTreeSet<usize>,
+    members: &SortedSet<usize>,
     outcast: usize,
     table: Option<TableId>,
 ) -> Result<(), Violation> {
@@ -187,7 +186,7 @@ fn require_shut_out(
 /// Requires that all remaining members have the new key and follow the chain.
 fn require_members(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
     version: u32,
 ) -> Result<(), Violation> {
     let goal = world.checks.tally.height;

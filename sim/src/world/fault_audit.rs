@@ -1,6 +1,6 @@
 //! Finds the requested faults that had no effect, or less than was asked. It never changes the run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 
 use super::World;
 use super::phase::Anchor;
@@ -24,13 +24,13 @@ type IsKind = fn(&TimedFault) -> bool;
 #[derive(Debug, Default)]
 pub(super) struct FaultAudit {
     /// For each node, a disk fault that has yet to stop its process, and the number of that process.
-    disks: BTreeMap<u16, (usize, u32)>,
+    disks: SortedMap<u16, (usize, u32)>,
     /// The partitions that have yet to separate two running nodes, by id.
-    cuts: BTreeMap<u16, usize>,
+    cuts: SortedMap<u16, usize>,
     /// The ineffective faults, each with the end of a sentence that explains it.
-    findings: BTreeMap<usize, &'static str>,
+    findings: SortedMap<usize, &'static str>,
     /// Those of them that acted, but ended early.
-    shortened: BTreeSet<usize>,
+    shortened: SortedSet<usize>,
     /// The end of the fault phase, in microseconds.
     end_us: u64,
 }
@@ -290,7 +290,7 @@ impl World {
         if !breaks && *at == self.now.as_micros() {
             return false;
         }
-        let running = |side: &[u16]| -> BTreeSet<usize> {
+        let running = |side: &[u16]| -> SortedSet<usize> {
             let nodes = side.iter().copied();
             nodes.filter(|node| self.running_life(*node).is_some()).map(usize::from).collect()
         };
@@ -312,9 +312,9 @@ impl World {
 }
 
 /// Returns the nodes that the timeline stops and does not restart, each with the time.
-fn lasting_outages(mut timeline: Vec<&(u64, TimedFault)>) -> BTreeMap<u16, u64> {
+fn lasting_outages(mut timeline: Vec<&(u64, TimedFault)>) -> SortedMap<u16, u64> {
     timeline.sort_by_key(|(at, _)| *at);
-    let mut outages = BTreeMap::new();
+    let mut outages = SortedMap::new();
     for (at, fault) in timeline {
         if let TimedFault::Crash { node, .. } | TimedFault::Wipe { node } = fault {
             outages.insert(*node, *at);

@@ -1,11 +1,11 @@
 //! Creates the identities and the genesis of a network.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::ValidatorSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Address, Context, Epoch, Keypair, ProofOfWork};
@@ -130,7 +130,7 @@ fn allocations(config: &RunConfig, identities: &[(Keypair, ProofOfWork)]) -> Vec
         let (keypair, proof) = &identities[node];
         (Address { peer: keypair.peer(), proof: *proof }, Chips(chips))
     };
-    let mut balances: BTreeMap<usize, u64> = if config.exceeds_genesis() {
+    let mut balances: SortedMap<usize, u64> = if config.exceeds_genesis() {
         let chips = CHIPS + NEWCOMER_CHIPS.0 * u64::from(config.players);
         (0..config.full_node_count()).map(|node| (node, chips)).collect()
     } else {

@@ -1,8 +1,7 @@
 //! The worker threads of nodes that offload: each job finishes after a random delay, so results
 //! arrive out of order, and those of a process that has stopped are lost.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Event, Job};
 use bitcraps_protocol::identity::KeyCache;
 use bitcraps_protocol::rng::Rng;
@@ -20,14 +19,14 @@ const SNAPSHOT_MICROS: u64 = 60_000;
 #[derive(Debug)]
 pub(super) struct Jobs {
     /// By number, each with the node and life of its process.
-    running: BTreeMap<u64, (usize, u32, Job)>,
+    running: SortedMap<u64, (usize, u32, Job)>,
     started: u64,
     rng: Rng,
 }
 
 impl Jobs {
     pub(super) const fn new(rng: Rng) -> Self {
-        Self { running: BTreeMap::new(), started: 0, rng }
+        Self { running: SortedMap::new(), started: 0, rng }
     }
 
     /// Draws whether a new process offloads.

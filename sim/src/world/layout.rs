@@ -3,8 +3,7 @@
 //! Nodes are indexed in this order: validators, players with full nodes, players with light nodes,
 //! relays.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 
 use crate::config::{RunConfig, Script};
@@ -53,7 +52,7 @@ impl RunConfig {
 pub(super) fn links(config: &RunConfig, roles: &Roles, rng: &Rng) -> Links {
     let outcasts = roles.outcasts(config);
     let is_honest = |node: &usize| !roles.byzantine.contains(node) && !outcasts.contains(node);
-    let honest: BTreeSet<usize> = (0..config.full_node_count()).filter(is_honest).collect();
+    let honest: SortedSet<usize> = (0..config.full_node_count()).filter(is_honest).collect();
     let mut links =
         config.topology.links(config.full_node_count(), &honest, &mut rng.fork("topology"));
     let anchors: Vec<usize> = honest.difference(&roles.faulty()).copied().collect();
@@ -67,7 +66,7 @@ pub(super) fn links(config: &RunConfig, roles: &Roles, rng: &Rng) -> Links {
         insert_relay(config, &mut links, relay, &behind);
     }
     for light in config.full_node_count()..config.member_count() {
-        let mut neighbours = BTreeSet::from([plan::pick(&anchors, &mut rng)]);
+        let mut neighbours = SortedSet::from([plan::pick(&anchors, &mut rng)]);
         while neighbours.len() < LIGHT_LINKS.min(config.full_node_count()) {
             neighbours.insert(rng.below(config.full_node_count() as u64) as usize);
         }
@@ -113,7 +112,7 @@ fn insert_relay(config: &RunConfig, links: &mut Links, relay: usize, behind: &[u
 }
 
 /// Returns those of `nodes` that forward gossip.
-pub(super) fn backbone(config: &RunConfig, nodes: &BTreeSet<usize>) -> BTreeSet<usize> {
+pub(super) fn backbone(config: &RunConfig, nodes: &SortedSet<usize>) -> SortedSet<usize> {
     let forwards = |node: &usize| match config.node_kind(*node) {
         NodeKind::Full => true,
         NodeKind::Light => false,
@@ -124,9 +123,9 @@ pub(super) fn backbone(config: &RunConfig, nodes: &BTreeSet<usize>) -> BTreeSet<
 
 /// Whether the full nodes among `nodes` are connected, and each light node is linked to one of
 /// them.
-pub(super) fn is_connected(config: &RunConfig, links: &Links, nodes: &BTreeSet<usize>) -> bool {
+pub(super) fn is_connected(config: &RunConfig, links: &Links, nodes: &SortedSet<usize>) -> bool {
     let mut backbone = backbone(config, nodes);
-    let served: BTreeSet<usize> =
+    let served: SortedSet<usize> =
         links.iter().filter(|(one, _)| backbone.contains(one)).map(|(_, other)| *other).collect();
     backbone.retain(|node| config.node_kind(*node) == NodeKind::Full || served.contains(node));
     let mut lights = nodes.iter().filter(|node| config.node_kind(**node) == NodeKind::Light);

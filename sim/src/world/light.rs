@@ -2,10 +2,11 @@
 //! client does, and passes everything that they accept to
 //! [`Beliefs`](super::beliefs::Beliefs).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, StateKey, TableId, TransactionId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Action, Command, CommandError, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
@@ -34,9 +35,9 @@ const SHARED_HEADERS: usize = 16;
 #[derive(Debug, Default)]
 pub(super) struct Client {
     /// Commands of the current process that are neither accepted nor refused yet.
-    pub(super) submissions: BTreeMap<CommandId, Command>,
+    pub(super) submissions: SortedMap<CommandId, Command>,
     /// Unanswered queries of the current process.
-    pub(super) requests: BTreeMap<RequestId, Query>,
+    pub(super) requests: SortedMap<RequestId, Query>,
     /// The height of the newest pushed entries, if the current process has subscribed.
     pub(super) pushed: Option<Height>,
     pub(super) receipts: Receipts,

@@ -1,7 +1,8 @@
 //! The links of a simulated network: they decide whether and when a frame arrives.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::{CompactRng, Rng};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -160,7 +161,7 @@ pub struct Network {
     /// Whether faults still happen.
     pub faulty: bool,
     edges: Vec<Edge>,
-    cuts: BTreeMap<u16, Cut>,
+    cuts: SortedMap<u16, Cut>,
     /// Frame counts so far.
     pub traffic: Traffic,
 }
@@ -204,7 +205,7 @@ impl Network {
             stable: Time::from_micros(config.stabilises_ms * 1_000),
             faulty: true,
             edges,
-            cuts: BTreeMap::new(),
+            cuts: SortedMap::new(),
             traffic: Traffic::default(),
         }
     }

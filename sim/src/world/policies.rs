@@ -2,11 +2,10 @@
 //! key that lacks attestations, and other players' tables in the reserved slots. Hostile validators
 //! ignore both policies.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::{PendingRoll, State, TableId};
 use bitcraps_protocol::cluster::START_UNIX_MS;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::BlockTime;
 
@@ -36,14 +35,14 @@ pub(super) struct KeyAge {
     /// The most by which a block's time was ahead of true time.
     lead_ms: u64,
     /// An upper bound for the height of each node's newest snapshot that replaced blocks.
-    snapshots: BTreeMap<usize, Height>,
+    snapshots: SortedMap<usize, Height>,
     /// Whether the first roll under the key was checked.
     has_rolled: bool,
     /// The time of each validator's last checked block: by now, and before the key.
-    led: BTreeMap<PeerId, BlockTime>,
-    led_before: BTreeMap<PeerId, BlockTime>,
+    led: SortedMap<PeerId, BlockTime>,
+    led_before: SortedMap<PeerId, BlockTime>,
     /// Since when each process, by node and life, has been linked to a peer.
-    links: BTreeMap<(usize, u32, PeerId), BlockTime>,
+    links: SortedMap<(usize, u32, PeerId), BlockTime>,
 }
 
 impl KeyAge {
@@ -59,7 +58,7 @@ impl KeyAge {
 pub(super) struct TableSlots {
     next_table: Option<TableId>,
     /// The hosts that could use the reserve.
-    hosts: BTreeSet<PeerId>,
+    hosts: SortedSet<PeerId>,
 }
 
 impl World {
@@ -192,7 +191,7 @@ impl World {
         let hosts = games.map(|(host, _)| host).collect();
         let slots = TableSlots { next_table: Some(state.meta().next_table), hosts };
         let before = std::mem::replace(&mut self.table_slots, slots);
-        let owners: BTreeMap<_, _> = state.tables().map(|(id, entry)| (id, entry.owner)).collect();
+        let owners: SortedMap<_, _> = state.tables().map(|(id, entry)| (id, entry.owner)).collect();
         // Older tables that are still open were open when a new one took its slot.
         let reserved = owners.into_iter().skip(UNRESERVED_TABLES);
         for (table, owner) in reserved.filter(|(id, _)| Some(*id) >= before.next_table) {
@@ -215,7 +214,7 @@ impl World {
 /// Requires that the dice stop waiting for attestations in time.
 pub(super) fn require_end_of_key_wait(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
 ) -> Result<(), Violation> {
     // A clock that is behind agreed time runs up to a sixth slower.
     Deadline::new(world, core, key_wait_us(world) * 6 / 5).wait(world, core, |world| {

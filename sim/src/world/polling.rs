@@ -1,8 +1,7 @@
 //! Checks that a light node refuses a repeated command quickly, and without a block each time.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::{Nonce, Operation};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
 
@@ -26,7 +25,7 @@ const SLACK_US: u64 = 500_000;
 /// take a block, and use a nonce.
 pub(super) fn require_cheap_refusals(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
 ) -> Result<(), Violation> {
     let (config, latency_us) = (&world.run_config, world.run_config.link.latency.most());
     // A dry run that is delayed or throttled times out, and the operation is signed after all.
@@ -40,7 +39,7 @@ pub(super) fn require_cheap_refusals(
     }
     let overdraft = Operation::Transfer { to: world.address(0), amount: Chips(u64::MAX) };
     let allowed_us = MESSAGES * latency_us + SLACK_US + LOOK_EVERY_US;
-    let mut nonces = BTreeSet::from([nonce_of(world, player)]);
+    let mut nonces = SortedSet::from([nonce_of(world, player)]);
     for poll in 0..POLLS {
         world.submit(player, Command::Operate(overdraft.clone()));
         let start_us = world.now.as_micros();
@@ -69,14 +68,14 @@ pub(super) fn require_cheap_refusals(
 }
 
 /// Whether a node is an idle light node with an account, and linked only to the core.
-fn is_suitable(world: &World, core: &BTreeSet<usize>, node: usize) -> bool {
+fn is_suitable(world: &World, core: &SortedSet<usize>, node: usize) -> bool {
     world.light_node(node).is_some()
         && !world.is_waiting(node)
         && nonce_of(world, node).is_some()
         && is_linked_only_to(world, core, node)
 }
 
-fn is_linked_only_to(world: &World, core: &BTreeSet<usize>, node: usize) -> bool {
+fn is_linked_only_to(world: &World, core: &SortedSet<usize>, node: usize) -> bool {
     let pairs = world.pairs.of(node).iter().map(|pair| &world.pairs[*pair]);
     pairs.filter(|pair| pair.is_up()).flat_map(|pair| pair.ends).all(|end| core.contains(&end))
 }

@@ -1,10 +1,9 @@
 //! Measures a network that has recovered and is otherwise quiet. Recovery times vary too much to show a
 //! slowdown in one run, but a single transaction or gossip message has a predictable path.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
 use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
@@ -45,7 +44,7 @@ const GOSSIP_HOP_US: u64 = 4_000_000;
 const LINES: u32 = 3;
 
 /// Runs all probes.
-pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+pub(super) fn run(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     // Radios share the air, so their delays depend on all other traffic.
     if world.run_config.full_node_count() > PROBED_NODES || world.run_config.link.channels.is_some()
     {
@@ -60,7 +59,7 @@ pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 /// richest player bets at a new table, and the house rolls.
 pub(super) fn require_first_roll(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
 ) -> Result<(), Violation> {
     let has_rolled = |world: &World| world.checks.tally.rolls.iter().any(|count| *count > 0);
     let balance = |index: &usize| {
@@ -107,7 +106,7 @@ pub(super) fn require_first_roll(
 
 /// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or
 /// retry hides a broken broadcast tree.
-fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_gossip(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     // Nodes that choose their links may end up behind hostile ones, which need not relay.
     if world.views().is_some_and(|views| !views.connected) {
         world.count("gossip probe skipped");
@@ -152,7 +151,7 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 }
 
 /// Requires that a light node without a seat receives the chat of the table that it watches.
-fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_spectator(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     // A spectator is pushed receipts, which it cannot verify with stand-in signatures.
     if world.run_config.stand_in {
         return Ok(());
@@ -194,7 +193,7 @@ fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vi
 }
 
 /// Returns full nodes with a table at which all nodes let them chat.
-fn speakers(world: &World, core: &BTreeSet<usize>) -> Vec<(usize, TableId)> {
+fn speakers(world: &World, core: &SortedSet<usize>) -> Vec<(usize, TableId)> {
     let states = || core.iter().filter_map(|node| world.node(*node)).map(|node| node.state());
     let table_of = |node: &usize| {
         let peer = world.address(*node).peer;
@@ -224,7 +223,7 @@ pub(super) fn may_chat(entry: &TableEntry, peer: PeerId) -> bool {
 }
 
 /// Requires that at least one of several transfers is final as fast as links and disks allow.
-fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_finality(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let allowed_us = finality_us(world, core);
     for attempt in 0..TRANSFERS as usize {
         let can_pay = |index: &usize| {
@@ -263,7 +262,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
 }
 
 /// Returns the time to finality with sound leaders and the slowest links and disks, plus a quarter.
-fn finality_us(world: &World, core: &BTreeSet<usize>) -> u64 {
+fn finality_us(world: &World, core: &SortedSet<usize>) -> u64 {
     let (link, diameter) = (&world.run_config.link, u64::from(world.diameter(core).max(1)));
     let gathers = world.checks.validating().len() >= world.settings.consensus.gathers_from;
     let messages = MESSAGES + 3 * u64::from(gathers);

@@ -1,8 +1,9 @@
 //! The event queue: a priority queue by time and, at equal times, by order of insertion.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::collections::{BinaryHeap, VecDeque};
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::time::Time;
 
 /// A queue that returns its items by time and, within one microsecond, in the order of insertion.
@@ -54,7 +55,7 @@ pub struct Calendar<T> {
     ring: Vec<Vec<Entry<T>>>,
     in_ring: usize,
     /// Items beyond the ring, by bucket.
-    far: BTreeMap<u64, Vec<Entry<T>>>,
+    far: SortedMap<u64, Vec<Entry<T>>>,
     sequence: u64,
     length: usize,
 }
@@ -68,7 +69,7 @@ impl<T> Default for Calendar<T> {
             bucket: 0,
             ring: (0..BUCKETS).map(|_| Vec::new()).collect(),
             in_ring: 0,
-            far: BTreeMap::new(),
+            far: SortedMap::new(),
             sequence: 0,
             length: 0,
         }

@@ -1,8 +1,7 @@
 //! Checks that a node that reports a roll as settled can recompute it and prove it.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::node::Node;
@@ -17,7 +16,7 @@ const ROLLS: usize = 48;
 const RECEIPTS: usize = 2;
 
 /// The rolls that were checked, each with the epoch of the node that settled it first.
-pub(super) type Checked = BTreeMap<(TableId, Round), Epoch>;
+pub(super) type Checked = SortedMap<(TableId, Round), Epoch>;
 
 impl World {
     /// Checks a roll at the first sound full node that settles it.

@@ -3,11 +3,11 @@
 //! The *core* is the set of nodes that must recover: n − f sound validators, and all sound players and
 //! relays.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
 use bitcraps_protocol::chain::{StateKey, rules};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Phase, Table};
 use bitcraps_protocol::event::CommandId;
 use bitcraps_protocol::light::Query;
@@ -54,7 +54,7 @@ pub(crate) fn recover(world: &mut World) -> (Liveness, Result<(), Violation>) {
     (liveness, result.and_then(|()| require_rest(world, core)))
 }
 
-fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Violation> {
+fn require_rest(world: &mut World, mut core: SortedSet<usize>) -> Result<(), Violation> {
     require_changes(world, &core)?;
     require_key(world, &core)?;
     // Each redraw leads to a new key, which another dealer may spoil.
@@ -81,7 +81,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
 
 /// Ends all faults, restarts the core, and stops the other honest validators permanently. Hostile
 /// nodes go on.
-fn heal(world: &mut World) -> BTreeSet<usize> {
+fn heal(world: &mut World) -> SortedSet<usize> {
     let core = choose_core(&world.run_config, &world.roles, &world.links);
     for node in 0..world.nodes.len() {
         if !core.contains(&node) && !world.roles.byzantine.contains(&node) {
@@ -103,13 +103,13 @@ fn heal(world: &mut World) -> BTreeSet<usize> {
 /// A validator that lost its disk is added only if it is needed to connect them. It does not replace
 /// one of the n − f: it is faulty until it has recovered, and it cannot recover before the others
 /// make progress without it.
-fn choose_core(config: &RunConfig, roles: &Roles, links: &Links) -> BTreeSet<usize> {
+fn choose_core(config: &RunConfig, roles: &Roles, links: &Links) -> SortedSet<usize> {
     let (faulty, outcasts) = (roles.faulty(), roles.outcasts(config));
-    let is_connected = |core: &BTreeSet<usize>| {
+    let is_connected = |core: &SortedSet<usize>| {
         layout::is_connected(config, links, core)
             && (outcasts.is_empty() || layout::is_connected(config, links, &(core - &outcasts)))
     };
-    let mut core: BTreeSet<usize> =
+    let mut core: SortedSet<usize> =
         (0..config.node_count()).filter(|node| !faulty.contains(node)).collect();
     let nodes = usize::from(config.nodes);
     let quorum = nodes - usize::from(config.tolerated());
@@ -137,9 +137,10 @@ fn choose_core(config: &RunConfig, roles: &Roles, links: &Links) -> BTreeSet<usi
 /// Requires that the full nodes of the core finalize enough blocks and all pending transfers in time.
 fn require_progress(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
 ) -> (Liveness, Result<(), Violation>) {
-    let full: BTreeSet<usize> = core.range(..world.run_config.full_node_count()).copied().collect();
+    let full: SortedSet<usize> =
+        core.range(..world.run_config.full_node_count()).copied().collect();
     let goal = world.checks.tally.height + world.run_config.blocks;
     let pending = transfers(world, &full);
     let config = &world.run_config;
@@ -181,7 +182,7 @@ fn require_progress(
 /// each within as many blocks as two preparations may take: the one that was under way may have
 /// failed. Members that are behind catch up by timers, so a fast chain also gets the time of a
 /// [`Deadline`].
-fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_changes(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);
     let mut is_contained = false;
@@ -230,7 +231,7 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
 /// Requires that every full node of the core has a share of a dice key, within as many blocks as the
 /// key generation may take: one run of two stages for each of f bad dealers, a good one, and the one
 /// that was under way. As for changes, a fast chain also gets the time of a [`Deadline`].
-fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_key(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let start = world.checks.tally.height;
     let n = world.checks.most_validators() as u64;
     let f = n.saturating_sub(1) / 3;
@@ -268,7 +269,7 @@ fn has_share(world: &World, node: usize) -> bool {
 }
 
 /// Requires that no node of the core is left with a crowded mempool.
-fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_room(world: &World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let pending = |node: &usize| Some((world.node(*node)?.status().waiting_transactions, *node));
     match core.iter().filter_map(pending).max() {
         Some((count, node)) if count > MOST_PENDING => {
@@ -281,7 +282,7 @@ fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> 
 
 /// Requires that the rolls that are due are settled in time: those that wait for their dice, and those
 /// that the house has to throw within [`DUE_SOON_MS`].
-fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_dice(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let nodes = core.iter().filter_map(|index| world.node(*index));
     let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Ok(()) };
     // Hostile nodes keep a network busy, and among hundreds each simulated second costs a CPU minute.
@@ -326,7 +327,7 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
 
 /// Requires that the tables that are closing are deleted, and that each of their rolls is settled in
 /// time. The checks limit the number of those rolls.
-fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+fn require_closed(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     // As for other rolls, waiting costs too much CPU time.
     if usize::from(world.run_config.nodes) > MANY_NODES {
         return Ok(());
@@ -351,8 +352,8 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 
 /// Requires that every light node catches up, also by pushes, and answers its commands and queries
 /// in time.
-fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let lights: BTreeSet<usize> = core
+fn require_light_nodes(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
+    let lights: SortedSet<usize> = core
         .range(world.run_config.full_node_count()..world.run_config.member_count())
         .copied()
         .collect();
@@ -411,7 +412,7 @@ fn must_end(world: &World, index: usize, id: &CommandId) -> bool {
 }
 
 /// Returns the transfers that these nodes have accepted and not yet finalized.
-fn transfers(world: &World, nodes: &BTreeSet<usize>) -> Vec<(usize, CommandId)> {
+fn transfers(world: &World, nodes: &SortedSet<usize>) -> Vec<(usize, CommandId)> {
     let of = |node: &usize| {
         let pending = world.nodes[*node].commands.iter().filter(|(_, transfer)| **transfer);
         pending.map(|(id, _)| (*node, *id)).collect::<Vec<_>>()
@@ -422,7 +423,7 @@ fn transfers(world: &World, nodes: &BTreeSet<usize>) -> Vec<(usize, CommandId)> 
 /// Whether every node of the core has finalized enough blocks, and no transfer is pending.
 fn is_done(
     world: &World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
     goal: u64,
     pending: &[(usize, CommandId)],
 ) -> bool {
@@ -433,7 +434,7 @@ fn is_done(
 /// Describes what is missing.
 fn missing(
     world: &World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
     goal: u64,
     pending: &[(usize, CommandId)],
 ) -> Vec<String> {
@@ -451,7 +452,7 @@ fn missing(
 }
 
 /// Returns a digest of the states of the core, without view numbers.
-fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
+fn condition(world: &World, core: &SortedSet<usize>) -> u64 {
     let mut digest = crate::digest::Digest::default();
     for index in core {
         digest.word(world.nodes[*index].height.0);

@@ -4,9 +4,8 @@
 //! A real crash shows that something was not journalled only if the node then needs it, which is rare.
 //! A trial shows it at once, and does not change the run.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::BlockHash;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Statement, Vote};
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
@@ -41,7 +40,7 @@ pub(super) enum Milestone {
 /// Decides which milestones are followed by a trial.
 #[derive(Debug, Default)]
 pub(super) struct Trials {
-    counts: BTreeMap<Milestone, u32>,
+    counts: SortedMap<Milestone, u32>,
     due: Option<usize>,
 }
 

@@ -1,7 +1,6 @@
 //! Lets the validators of a private network rotate its key, as their operators would.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::keyring::NetworkKey;
@@ -15,17 +14,17 @@ pub(super) const RETRY_US: u64 = 12_000_000;
 /// A rotation in progress. Its key is for all members except the excluded ones.
 pub(super) struct Rotation<'a> {
     /// The nodes that take part, and must get the key.
-    present: &'a BTreeSet<usize>,
+    present: &'a SortedSet<usize>,
     validators: Vec<usize>,
     version: u32,
     proposal: Option<Hash>,
     proposals: usize,
     retry_us: u64,
-    approved: BTreeSet<usize>,
+    approved: SortedSet<usize>,
 }
 
 impl<'a> Rotation<'a> {
-    pub(super) fn new(world: &World, present: &'a BTreeSet<usize>, version: u32) -> Self {
+    pub(super) fn new(world: &World, present: &'a SortedSet<usize>, version: u32) -> Self {
         let validators = world.checks.validating().iter().copied();
         Self {
             present,
@@ -34,7 +33,7 @@ impl<'a> Rotation<'a> {
             proposal: None,
             proposals: 0,
             retry_us: 0,
-            approved: BTreeSet::new(),
+            approved: SortedSet::new(),
         }
     }
 
@@ -48,7 +47,7 @@ impl<'a> Rotation<'a> {
             self.proposal = world.submit(proposer, command(world, proposer)).and_then(Result::ok);
             self.retry_us = world.now.as_micros() + RETRY_US;
             self.proposals += 1;
-            self.approved = BTreeSet::from([proposer]);
+            self.approved = SortedSet::from([proposer]);
         }
         for node in &self.validators {
             if let Some(rotation) = self.proposal.filter(|_| !self.approved.contains(node))

@@ -1,9 +1,8 @@
 //! The recovery step for rolls that wait for a retired dice key: they must not stop other tables,
 //! and only a quorum may have them redrawn. Validators do that by themselves, unless it is turned off.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::{Operation, Preparation, State, rules};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::light::Query;
 
@@ -23,7 +22,7 @@ const MANUAL_REMOVAL_US: u64 = 1_000_000;
 /// replace such a change, and then a near miss of it.
 pub(super) fn require_containment(
     world: &mut World,
-    core: &BTreeSet<usize>,
+    core: &SortedSet<usize>,
 ) -> Result<(), Violation> {
     let Some(state) = newest(world).filter(|_| has_stranded_rolls(world)) else { return Ok(()) };
     let epoch = state.meta().epoch;
@@ -68,7 +67,7 @@ pub(super) fn require_containment(
 
 /// Requires that the validators approve the removal of a frozen roll's dealer by themselves. If that
 /// is turned off or needs an upgrade, requires that they do not, and lets the owners act.
-pub(super) fn require_removal(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+pub(super) fn require_removal(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let is_stuck = |world: &World| {
         let is_preparing = newest(world).is_some_and(|it| it.next_generation().is_some());
         has_stranded_rolls(world) && !is_freezing(world) && !is_preparing

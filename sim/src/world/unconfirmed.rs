@@ -3,10 +3,9 @@
 //!
 //! Dice that are reported early do harm only if their roll is redrawn, which few runs reach.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{PendingRoll, State, TableId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Round;
 
 use super::World;
@@ -18,9 +17,9 @@ pub(super) struct Unconfirmed {
     /// The rolls whose dice a process has reported during the current event.
     reported: Vec<(usize, TableId, View)>,
     /// The rolls whose coin a process knows and must withhold, by node, life and table.
-    withheld: BTreeMap<(usize, u32, TableId), PendingRoll>,
+    withheld: SortedMap<(usize, u32, TableId), PendingRoll>,
     /// The rolls that were carried over into a later epoch.
-    pub(super) redrawn: BTreeSet<(TableId, Round)>,
+    pub(super) redrawn: SortedSet<(TableId, Round)>,
 }
 
 impl World {

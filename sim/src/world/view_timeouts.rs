@@ -2,10 +2,10 @@
 //! view timeout"): from above by the links and disks, and from below by the blocks that are not
 //! final.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::Epoch;
 
 use super::World;
@@ -32,7 +32,7 @@ const VIEWS_IN_FLIGHT: u32 = 3;
 pub(super) struct ViewTimeouts {
     /// The first view that a sound node has entered in the newest epoch.
     epoch_start: Option<(Epoch, View)>,
-    stalls: BTreeMap<usize, Stall>,
+    stalls: SortedMap<usize, Stall>,
 }
 
 /// The views that a validator has left by their notarization, above one final block.

@@ -1,7 +1,6 @@
 //! Checks that a full node's command that has become invalid gets a result without a cancel.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::CommandId;
 
@@ -13,7 +12,7 @@ use crate::checks::{Check, Violation};
 const WITHDRAWAL_US: u64 = 5_500_000;
 
 /// Requires that the core's invalid commands are withdrawn in time, and then get a result.
-pub(super) fn require_results(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+pub(super) fn require_results(world: &mut World, core: &SortedSet<usize>) -> Result<(), Violation> {
     let invalid = |node: &usize| Some((*node, invalid_command(world, *node)?));
     let found: Vec<(usize, CommandId)> = core.iter().filter_map(invalid).collect();
     let mut stuck = found.clone();

@@ -1,8 +1,9 @@
 //! Remembers which records have been checked. Many nodes write the same record, and it is enough to
 //! check it once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use bitcraps_protocol::collections::SortedMap;
 use bytes::Bytes;
 
 /// Number of records in each of two generations.
@@ -15,8 +16,8 @@ const LARGE_BYTES: usize = 1_024;
 /// Recently checked records, by hash.
 #[derive(Debug, Default)]
 pub(super) struct Written {
-    newer: BTreeMap<[u8; 32], Bytes>,
-    older: BTreeMap<[u8; 32], Bytes>,
+    newer: SortedMap<[u8; 32], Bytes>,
+    older: SortedMap<[u8; 32], Bytes>,
     hashed: VecDeque<(Bytes, [u8; 32])>,
 }
 

@@ -3,8 +3,7 @@
 //! records that are not durable, and restarts. All checks of the simulator must pass: no
 //! contradicting votes, no lost transfers, the same state everywhere.
 
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::testing::sampling;
 use bitcraps_sim::Runner;
 use bitcraps_sim::config::RunConfig;
@@ -38,7 +37,7 @@ fn config() -> RunConfig {
 }
 
 /// Returns every moment at which the validator does something.
-fn moments(config: &RunConfig) -> BTreeSet<u64> {
+fn moments(config: &RunConfig) -> SortedSet<u64> {
     let watch = Watch { timeline: Some((0, u64::MAX)), ..Watch::default() };
     let outcome = Runner::new().decisions(&[]).watch(watch).run(config);
     assert_eq!(outcome.report.violation, None);

@@ -1,8 +1,8 @@
 //! Networks in regions, timelines that count from the first roll, and sweeps over them.
 
-use std::collections::BTreeSet;
 use std::fs;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_sim::Runner;
 use bitcraps_sim::config::regions::RegionMatrix;
 use bitcraps_sim::config::{DiceKeySource, RunConfig, Scheduler};
@@ -58,7 +58,7 @@ fn every_frame_takes_half_the_round_trip_between_its_regions() {
             ("Far Away", "Near", 40_000),
             ("Far Away", "Far Away", 5_000),
         ];
-        assert_eq!(delays.collect::<BTreeSet<_>>(), expected.into());
+        assert_eq!(delays.collect::<SortedSet<_>>(), expected.into());
         let latency = &config.link.latency;
         assert_eq!((latency.least(), latency.most()), (2_000, 40_000));
     }

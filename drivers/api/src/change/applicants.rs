@@ -1,7 +1,6 @@
 //! Players who apply to become validators, and the transactions that admit or remove them.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -11,6 +10,7 @@ use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{
     Change, JOINING, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State, ValidatorCard, rules,
 };
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
@@ -147,11 +147,11 @@ impl<'a> Applications<'a> {
                            validator's node is offline, cancel it with \"bitcraps network change\"";
             return Err(RequestError::new(Code::Busy, CauseCode::ALREADY_PREPARING, message));
         }
-        let mut peers = BTreeSet::new();
+        let mut peers = SortedSet::new();
         for who in who {
             peers.insert(self.find(who)?);
         }
-        let cards = |peers: &BTreeSet<PeerId>| -> Vec<ValidatorCard> {
+        let cards = |peers: &SortedSet<PeerId>| -> Vec<ValidatorCard> {
             let mut cards: Vec<_> =
                 self.cards().filter(|card| peers.contains(&card.address.peer)).collect();
             // Simultaneous proposals must have the same hash.

@@ -1,12 +1,12 @@
 //! The accounts and their names, indexed by key and by skeleton.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Unbounded};
 
 use bitcraps_protocol::chain::State;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::PeerId;
 
 use super::spelling::Spelling;
@@ -15,8 +15,8 @@ use super::spelling::Spelling;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Index {
     /// The name of each account as it is stored, empty if there is none, and its spelling.
-    accounts: BTreeMap<PeerId, (String, Spelling)>,
-    skeletons: BTreeSet<(String, PeerId)>,
+    accounts: SortedMap<PeerId, (String, Spelling)>,
+    skeletons: SortedSet<(String, PeerId)>,
 }
 
 impl Index {

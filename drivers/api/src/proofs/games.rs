@@ -1,10 +1,10 @@
 //! Hosted games on a light node. The entries of one response may be proved at different heights.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::Query;
@@ -17,7 +17,7 @@ use crate::{GameSummary, GameView, RequestError, parse_peer};
 
 /// Proved entries of the state.
 #[derive(Default)]
-struct Entries(BTreeMap<StateKey, StateEntry>);
+struct Entries(SortedMap<StateKey, StateEntry>);
 
 /// Fetches the games of `own`, of `candidates` and of the owners of open tables. Proofs cannot
 /// enumerate games, so others are not found.
@@ -27,7 +27,7 @@ pub async fn games(
     candidates: Vec<PeerId>,
 ) -> Result<Vec<GameSummary>, RequestError> {
     check_rules(prover).await?;
-    let mut hosts: BTreeSet<PeerId> = candidates.into_iter().chain([own]).collect();
+    let mut hosts: SortedSet<PeerId> = candidates.into_iter().chain([own]).collect();
     for table in tables(prover, false).await? {
         hosts.insert(parse_peer(&table.owner)?);
     }
@@ -54,7 +54,8 @@ pub(super) async fn game(prover: &impl Prover, host: PeerId) -> Result<GameView,
         Some(StateEntry::Table(table)) => Some(table),
         _ => None,
     };
-    let mut people: BTreeSet<PeerId> = game.members.keys().chain(game.waiting()).copied().collect();
+    let mut people: SortedSet<PeerId> =
+        game.members.keys().chain(game.waiting()).copied().collect();
     if let Some(entry) = &table {
         let listed = entry.table.removed().iter().chain(entry.table.muted());
         people.extend(listed.map(|player| PeerId(player.0)));
@@ -129,7 +130,7 @@ impl Entries {
     }
 
     /// Returns the labels of `people`, which are unique only among them.
-    fn directory(&self, people: &BTreeSet<PeerId>) -> Directory {
+    fn directory(&self, people: &SortedSet<PeerId>) -> Directory {
         Directory::among(people.iter().map(|peer| match self.0.get(&StateKey::Name(*peer)) {
             Some(StateEntry::Name(name)) => (*peer, &*name.name),
             _ => (*peer, ""),

@@ -1,11 +1,12 @@
 //! What a JSON parser would lose: notes, which are removed, and repeated keys and numbers such as
 //! `1.000`, which are refused.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
+
+use bitcraps_protocol::collections::SortedSet;
 
 use crate::house::BadField;
 use crate::user_text;
@@ -70,7 +71,7 @@ fn note_end(json: &[u8], key: &Range<usize>) -> Option<usize> {
 
 /// An object or list that is open.
 enum Level {
-    Object { seen: BTreeSet<String>, key: String },
+    Object { seen: SortedSet<String>, key: String },
     List { index: usize },
 }
 
@@ -82,7 +83,7 @@ pub fn check(json: &[u8]) -> Result<(), (BadField, u64)> {
     while let Some(current) = token(json, before.end) {
         let mut problem = None;
         match (json[current.start], levels.last_mut()) {
-            (b'{', _) => levels.push(Level::Object { seen: BTreeSet::new(), key: String::new() }),
+            (b'{', _) => levels.push(Level::Object { seen: SortedSet::new(), key: String::new() }),
             (b'[', _) => levels.push(Level::List { index: 0 }),
             (b'}' | b']', _) => drop(levels.pop()),
             (b',', Some(Level::List { index })) => *index += 1,

@@ -5,11 +5,11 @@
 //! response = share ‖ length, u32 LE ‖ encrypted answer
 //! ```
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_host::api::RadioCode;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -35,7 +35,7 @@ pub(super) struct Exchange {
     request: Vec<u8>,
     response: Vec<u8>,
     /// Chunks of the current window that follow a gap, by offset.
-    early: BTreeMap<usize, Vec<u8>>,
+    early: SortedMap<usize, Vec<u8>>,
     /// The number of chunks that have extended the response since the last read.
     chunks: usize,
     send_at: Time,
@@ -62,7 +62,7 @@ impl Exchange {
             key: None,
             request: [vec![kind], share].concat(),
             response: Vec::new(),
-            early: BTreeMap::new(),
+            early: SortedMap::new(),
             chunks: 0,
             send_at: now,
             retry_delay: RETRY_DELAY,

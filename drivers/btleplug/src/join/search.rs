@@ -5,10 +5,11 @@
 //! [`PAUSE`] apart and end after [`SEARCH_TIMEOUT`].
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 
@@ -66,10 +67,10 @@ pub struct Search {
     rng: Rng,
     began: Time,
     /// The adapters that are on.
-    adapters: BTreeMap<Adapter, Duty>,
+    adapters: SortedMap<Adapter, Duty>,
     /// The last loss of an adapter, with its cause.
     adapter_off: Option<(Time, String)>,
-    candidates: BTreeMap<Port, Candidate>,
+    candidates: SortedMap<Port, Candidate>,
     attempt: Option<Attempt>,
     attempt_at: Time,
     progress_at: Time,
@@ -105,9 +106,9 @@ impl Search {
             policy: Policy { frame_bytes, ..Profile::Desktop.policy() },
             rng,
             began: now,
-            adapters: BTreeMap::new(),
+            adapters: SortedMap::new(),
             adapter_off: None,
-            candidates: BTreeMap::new(),
+            candidates: SortedMap::new(),
             attempt: None,
             attempt_at: now + PAUSE,
             progress_at: now + PROGRESS_INTERVAL,

@@ -3,11 +3,11 @@
 //! A session tests one guess, and holds one of [`MAX_SESSIONS`] slots for at least [`MIN_LIFETIME`].
 //! That bounds guesses and CPU time. Wrong guesses have no lasting effect, so they lock nobody out.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use bitcraps_host::api::{RadioCode, RadioOffer};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -33,7 +33,7 @@ const REPEAT_INTERVAL: Duration = Duration::from_millis(200);
 /// Answers guests with the node's offer.
 pub(crate) struct Server {
     offer: Option<RadioOffer>,
-    sessions: BTreeMap<Port, Session>,
+    sessions: SortedMap<Port, Session>,
     rng: Rng,
 }
 
@@ -53,7 +53,7 @@ struct Session {
 
 impl Server {
     pub(crate) const fn new(rng: Rng) -> Self {
-        Self { offer: None, sessions: BTreeMap::new(), rng }
+        Self { offer: None, sessions: SortedMap::new(), rng }
     }
 
     /// Replaces the offer. A change ends all sessions, so that none outlasts a revoked link.

@@ -9,7 +9,7 @@
 //! in 5.87 a device that disconnects closes the oldest socket, whoever owns it (`clear_ccc_state`
 //! and `ccc_write_cb` in `src/gatt-database.c`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 
 use crate::radio::Device;
 
@@ -25,8 +25,8 @@ const DEVICES: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Slots {
     /// The connected devices, each with the slot of its latest write.
-    devices: BTreeMap<Device, u8>,
-    subscribed: BTreeSet<u8>,
+    devices: SortedMap<Device, u8>,
+    subscribed: SortedSet<u8>,
     last_assigned: u8,
 }
 

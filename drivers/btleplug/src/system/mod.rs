@@ -17,11 +17,11 @@ mod peripheral;
 #[path = "no_peripheral.rs"]
 mod peripheral;
 
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use btleplug::api::{Central as _, CentralState, Manager as _, Peripheral as _};
 use btleplug::platform::{Adapter as Central, Manager, PeripheralId};
 use bytes::Bytes;
@@ -80,7 +80,7 @@ struct Running {
     events: mpsc::Sender<Event>,
     monitor: Monitor,
     news: mpsc::Sender<(Adapter, AdapterEvent)>,
-    adapters: BTreeMap<Adapter, AdapterState>,
+    adapters: SortedMap<Adapter, AdapterState>,
     /// All tasks, so that a panic in one is noticed.
     tasks: JoinSet<()>,
 }
@@ -92,9 +92,9 @@ struct AdapterState {
     scans: watch::Sender<bool>,
     peripheral: Option<peripheral::Peripheral>,
     /// The devices that advertise the service.
-    known: BTreeMap<Device, Known>,
+    known: SortedMap<Device, Known>,
     /// Connections made by this adapter.
-    ports: BTreeMap<Device, mpsc::UnboundedSender<Message>>,
+    ports: SortedMap<Device, mpsc::UnboundedSender<Message>>,
     watcher: tokio::task::AbortHandle,
 }
 
@@ -138,7 +138,7 @@ async fn run(
     let peripherals = Peripherals::open(monitor.clone()).await?;
     let mut presented = peripherals.presented().await?;
     let (news, mut incoming_news) = mpsc::channel(NEWS);
-    let adapters = BTreeMap::new();
+    let adapters = SortedMap::new();
     let tasks = JoinSet::new();
     let mut running =
         Running { only, manager, peripherals, events, monitor, news, adapters, tasks };
@@ -209,7 +209,7 @@ fn device_of(id: &PeripheralId) -> Device {
 impl Running {
     /// Looks for new, changed and removed adapters.
     async fn look(&mut self) -> Result<(), String> {
-        let mut present = BTreeMap::new();
+        let mut present = SortedMap::new();
         let manager = self.manager.clone();
         let query = async move { manager.adapters().await.map_err(|error| error.to_string()) };
         for central in call(ADAPTERS.list(query)).await? {
@@ -277,8 +277,8 @@ impl Running {
             power,
             scans,
             peripheral,
-            known: BTreeMap::new(),
-            ports: BTreeMap::new(),
+            known: SortedMap::new(),
+            ports: SortedMap::new(),
             watcher: self.tasks.spawn(watching),
         };
         self.adapters.insert(adapter.clone(), air);

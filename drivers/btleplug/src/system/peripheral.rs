@@ -1,10 +1,10 @@
 //! An adapter as a peripheral: advertises, receives writes and sends notifications.
 
-use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bluer::adv::{Advertisement, AdvertisementHandle, Type};
 use bluer::gatt::local::{
     Application, ApplicationHandle, Characteristic, CharacteristicNotifier, CharacteristicNotify,
@@ -212,7 +212,7 @@ async fn notify(
     mut queue: mpsc::UnboundedReceiver<(u8, OutgoingFrame)>,
     events: mpsc::Sender<Event>,
 ) {
-    let mut notifiers = BTreeMap::new();
+    let mut notifiers = SortedMap::new();
     let mut stops = FuturesUnordered::new();
     loop {
         tokio::select! {

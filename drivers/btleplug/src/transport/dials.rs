@@ -1,8 +1,9 @@
 //! The dials of the node: those that wait, and at most one attempt per adapter.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -29,7 +30,7 @@ const HELLO_EVERY: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Dials {
     waiting: VecDeque<Waiting>,
-    attempts: BTreeMap<Adapter, Attempt>,
+    attempts: SortedMap<Adapter, Attempt>,
     /// When the next attempt may begin.
     next: Time,
 }

@@ -15,10 +15,11 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_host::api::RadioOffer;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Direction, Endpoint};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -140,14 +141,14 @@ pub struct Transport {
     beacon: Beacon,
     policy: Policy,
     rng: Rng,
-    adapters: BTreeMap<Adapter, State>,
+    adapters: SortedMap<Adapter, State>,
     sightings: Sightings,
     dials: Dials,
     guests: Server,
     reaches_game: bool,
-    links: BTreeMap<Key, Link>,
+    links: SortedMap<Key, Link>,
     /// Links by connection and role: at most one of each role.
-    by_port: BTreeMap<(Port, Role), Key>,
+    by_port: SortedMap<(Port, Role), Key>,
     last_key: u64,
     outputs: VecDeque<Output>,
 }
@@ -200,11 +201,11 @@ impl Transport {
             guests: Server::new(rng.fork("guests")),
             reaches_game: false,
             rng,
-            adapters: BTreeMap::new(),
+            adapters: SortedMap::new(),
             sightings: Sightings::default(),
             dials: Dials::default(),
-            links: BTreeMap::new(),
-            by_port: BTreeMap::new(),
+            links: SortedMap::new(),
+            by_port: SortedMap::new(),
             last_key: 0,
             outputs: VecDeque::new(),
         }

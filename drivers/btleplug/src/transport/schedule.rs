@@ -1,9 +1,9 @@
 //! When an adapter advertises and scans. Scans take radio time from links and from audio, so a node
 //! that reaches its game scans at the full rate only while it expects a peer.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::node::Status;
 use bitcraps_protocol::time::Time;
 
@@ -22,7 +22,7 @@ const RESUME_INTERVAL: Duration = Duration::from_secs(2);
 pub fn reaches_game(status: &Status) -> bool {
     let linked = status.peers.iter().filter_map(|peer| peer.validator);
     let relayed = status.relayed.iter().map(|peer| peer.validator);
-    let reached: BTreeSet<u16> = linked.chain(relayed).chain(status.validator).collect();
+    let reached: SortedSet<u16> = linked.chain(relayed).chain(status.validator).collect();
     reached.len() >= usize::from(status.quorum.max(1))
 }
 

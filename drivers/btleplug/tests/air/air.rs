@@ -1,10 +1,10 @@
 //! The simulated medium between scripted radios: their connections, and the faults of their frames.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_btleplug::policy::ADVERTISING_INTERVAL;
 use bitcraps_btleplug::radio::{Adapter, Command, Device, Event, Port, Role};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 
@@ -33,17 +33,17 @@ pub(crate) struct Air {
     /// The MTUs of connections, in turn.
     sizes: Vec<u16>,
     /// The stations that scan, and the data of those that advertise.
-    pub(crate) scanning: BTreeSet<usize>,
-    advertising: BTreeMap<usize, bytes::Bytes>,
+    pub(crate) scanning: SortedSet<usize>,
+    advertising: SortedMap<usize, bytes::Bytes>,
     /// The advertisers that a connection has stopped, until they renew or a connection ends.
-    suspended: BTreeSet<usize>,
+    suspended: SortedSet<usize>,
     /// The time between two advertising packets of a station.
     pub(crate) advertising_interval: Duration,
     pub(crate) heard_percent: u64,
     /// Centrals, each with the peripheral whose advertising packet it needs in order to connect.
-    connecting: BTreeSet<(usize, usize)>,
+    connecting: SortedSet<(usize, usize)>,
     /// From a central to a peripheral, with the MTU and the frames sent so far.
-    connections: BTreeMap<(usize, usize), u16>,
+    connections: SortedMap<(usize, usize), u16>,
     pub(crate) out_of_range: Vec<(usize, usize)>,
     /// Whether peripherals see centrals under another address.
     pub(crate) hides_centrals: bool,
@@ -54,7 +54,7 @@ pub(crate) struct Air {
     /// Whether a notification reaches all subscribers, as it does those of release 0.5.0.
     pub(crate) shares_notifications: bool,
     pub(crate) connections_made: usize,
-    pub(crate) mtus: BTreeSet<u16>,
+    pub(crate) mtus: SortedSet<u16>,
     /// The bytes of all frames, once for each recipient.
     pub(crate) bytes: u64,
     /// Those of them by which guests fetch a ticket and a genesis.
@@ -80,20 +80,20 @@ impl Air {
             rng,
             faults,
             sizes: sizes.to_vec(),
-            scanning: BTreeSet::new(),
-            advertising: BTreeMap::new(),
-            suspended: BTreeSet::new(),
+            scanning: SortedSet::new(),
+            advertising: SortedMap::new(),
+            suspended: SortedSet::new(),
             advertising_interval: *ADVERTISING_INTERVAL.end(),
             heard_percent: HEARD_PERCENT,
-            connecting: BTreeSet::new(),
-            connections: BTreeMap::new(),
+            connecting: SortedSet::new(),
+            connections: SortedMap::new(),
             out_of_range: Vec::new(),
             hides_centrals: false,
             mutes: Vec::new(),
             old_releases: Vec::new(),
             shares_notifications: true,
             connections_made: 0,
-            mtus: BTreeSet::new(),
+            mtus: SortedSet::new(),
             bytes: 0,
             join_bytes: 0,
             longest: 0,

@@ -1,6 +1,5 @@
 //! Nodes that are linked only by their transports and scripted radios.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_btleplug::greeting::MOST_FRAME_BYTES;
@@ -10,6 +9,7 @@ use bitcraps_btleplug::transport::{Input, Key, Output, Transport, reaches_game};
 use bitcraps_btleplug::{Card, Profile};
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::cluster::EventQueue;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Action, CommandId, Event, LinkId, LinkKind, Notice};
 use bitcraps_protocol::rng::Rng;
@@ -29,9 +29,9 @@ pub(crate) struct Station {
     /// Has the radio until the node starts.
     search: Option<Search>,
     pub(crate) found: Option<Result<Found, JoinError>>,
-    links: BTreeMap<Key, LinkId>,
+    links: SortedMap<Key, LinkId>,
     /// How many frames of each link the radio has and has not sent.
-    in_flight: BTreeMap<Key, usize>,
+    in_flight: SortedMap<Key, usize>,
     next_link: u64,
 }
 
@@ -84,8 +84,8 @@ impl RadioCluster {
             advertises: true,
             search: None,
             found: None,
-            links: BTreeMap::new(),
-            in_flight: BTreeMap::new(),
+            links: SortedMap::new(),
+            in_flight: SortedMap::new(),
             next_link: 0,
         };
         let stations = (0..net.nodes.len()).map(station).collect();

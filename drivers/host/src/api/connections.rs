@@ -4,10 +4,10 @@
 //! replaces the one that has been idle longest. A connection is idle unless the node is working on
 //! its request, so that includes clients that send or read slowly.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_protocol::collections::SortedMap;
 use futures_channel::oneshot;
 
 use super::ApiRequest;
@@ -43,7 +43,7 @@ struct State {
     share: usize,
     next_id: u64,
     /// Dropping a sender signals the eviction.
-    open: BTreeMap<u64, (Activity, oneshot::Sender<()>)>,
+    open: SortedMap<u64, (Activity, oneshot::Sender<()>)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,7 +57,7 @@ enum Activity {
 impl Connections {
     /// Allows `share` streams, `share` long waits, and three times as many connections.
     pub fn new(share: usize) -> Self {
-        Self(StdArc::new(Mutex::new(State { share, next_id: 0, open: BTreeMap::new() })))
+        Self(StdArc::new(Mutex::new(State { share, next_id: 0, open: SortedMap::new() })))
     }
 
     /// Waits for a slot, using the runtime's `sleep`. The driver must close the connection when the

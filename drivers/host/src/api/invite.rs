@@ -2,7 +2,6 @@
 //! account pays the chips to a new one-time key in the ticket. A ticket also names validators, so
 //! that it works when this node is gone.
 
-use std::collections::BTreeSet;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -13,6 +12,7 @@ use bitcraps_api::gateway::{
 use bitcraps_api::ticket::{HINTS, Invitation, RoutedTicket, Ticket, Voucher};
 use bitcraps_api::{CauseCode, Code, InvitationRequest, RequestError};
 use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Endpoint;
@@ -58,7 +58,7 @@ impl Inviter {
     }
 
     /// Returns the one-time keys of all tickets with chips that this node created.
-    pub(super) fn ticket_keys(&self) -> Result<BTreeSet<PeerId>, RequestError> {
+    pub(super) fn ticket_keys(&self) -> Result<SortedSet<PeerId>, RequestError> {
         let text = match std::fs::read_to_string(&self.record) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),

@@ -3,7 +3,6 @@
 //! A full node knows every name. A light node fetches a proof for each player that it shows, so it
 //! can tell those players apart, but cannot know whether a name is unique in the network.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::names::{self, Directory, Labels};
@@ -13,6 +12,7 @@ use bitcraps_api::{
 };
 use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::chat::Room;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::node::Node;
 
@@ -37,7 +37,7 @@ const PROOF_BATCH: usize = 8;
 pub(super) struct Labeller {
     handle: Handle,
     is_light: bool,
-    proved: StdArc<Mutex<BTreeMap<PeerId, CachedName>>>,
+    proved: StdArc<Mutex<SortedMap<PeerId, CachedName>>>,
 }
 
 /// A name that a light node has requested.
@@ -217,13 +217,13 @@ impl Labeller {
     }
 }
 
-fn directory(cache: &BTreeMap<PeerId, CachedName>) -> Directory {
+fn directory(cache: &SortedMap<PeerId, CachedName>) -> Directory {
     Directory::among(cache.iter().map(|(peer, it)| (*peer, it.name.as_str())))
 }
 
 /// Fetches names without the cache, and fails if any is not proved.
 async fn prove_names(reader: &Reader<'_>, peers: &[PeerId]) -> Result<Directory, RequestError> {
-    let mut names = BTreeMap::new();
+    let mut names = SortedMap::new();
     for batch in peers.chunks(PROOF_BATCH) {
         let mut responses = Vec::new();
         for &peer in batch {

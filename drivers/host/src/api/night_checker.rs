@@ -4,7 +4,7 @@
 //! It runs on a thread of its own, which sleeps until there is a block, a record, a new peer or a
 //! request.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::pin::pin;
@@ -17,6 +17,7 @@ use bitcraps_api::reads::Source as _;
 use bitcraps_api::{Code, RequestError, proofs};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
@@ -73,7 +74,7 @@ struct Shared {
     /// The requests that wait for a night's first record, each with the end of its patience.
     waiting: Mutex<Vec<(NightId, Instant, oneshot::Sender<()>)>>,
     /// Each verdict with the records that it was made for.
-    reports: Mutex<BTreeMap<NightId, (Dossier, Report)>>,
+    reports: Mutex<SortedMap<NightId, (Dossier, Report)>>,
     has_news: AtomicBool,
     is_stopping: AtomicBool,
 }
@@ -93,9 +94,9 @@ struct Worker {
     data_dir: DataDir,
     /// The origin of the machines' time.
     started_at: Instant,
-    guests: BTreeMap<PeerId, NightGuest>,
+    guests: SortedMap<PeerId, NightGuest>,
     /// The tables whose rolls the node has read from its blocks since it started.
-    recalled: BTreeSet<TableId>,
+    recalled: SortedSet<TableId>,
     /// The node's version of its records in the file, and the time of that write.
     stored: Option<(u64, Instant)>,
     has_unstored_report: bool,
@@ -114,8 +115,8 @@ impl NightChecker {
             shared: shared.clone(),
             data_dir: DataDir::new(data_dir),
             started_at: Instant::now(),
-            guests: BTreeMap::new(),
-            recalled: BTreeSet::new(),
+            guests: SortedMap::new(),
+            recalled: SortedSet::new(),
             stored: None,
             has_unstored_report: false,
             is_store_urgent: false,
@@ -468,7 +469,7 @@ impl Worker {
             StoredNight { report: checked.map(|(_, report)| report.clone()), dossier }
         });
         let nights = Vec::from_iter(nights);
-        let held = BTreeSet::from_iter(nights.iter().map(|own| own.dossier.night()));
+        let held = SortedSet::from_iter(nights.iter().map(|own| own.dossier.night()));
         reports.retain(|night, _| held.contains(night));
         drop(reports);
         let (data_dir, text) = (self.data_dir.clone(), night_records::encode(nights));

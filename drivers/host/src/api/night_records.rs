@@ -3,11 +3,11 @@
 //!
 //! Each line stands alone, so that a restore can combine the lines of several copies.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
 use bitcraps_api::user_file::{self, FileError};
 use bitcraps_api::{hex, unhex};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::night::{Award, Check, Dossier, NightId, Report, Tournament};
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
@@ -99,7 +99,7 @@ fn decode(bytes: &[u8]) -> Vec<StoredNight> {
 
 /// Merges the lines about one night. A verdict holds only for the records that it was made for.
 fn combine(lines: Vec<StoredNight>) -> Vec<StoredNight> {
-    let mut nights = BTreeMap::<NightId, StoredNight>::new();
+    let mut nights = SortedMap::<NightId, StoredNight>::new();
     for line in lines {
         let night = nights.entry(line.dossier.night()).or_insert_with(|| line.clone());
         let before = night.dossier.clone();

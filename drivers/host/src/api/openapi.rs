@@ -10,13 +10,12 @@ mod guards;
 mod house;
 mod reads;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_api::{
     AccountView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView, EventLine,
     HeaderView, InvitationRequest, LifeView, OddsView, PlayedView, PlayerView, ReceiptView,
     RotationView, SnapshotView, TransactionRequest, TransactionView,
 };
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -65,7 +64,7 @@ const ERRORS: [(u16, &str, &str); 9] = [
 
 /// The API's paths and schemas.
 struct Description {
-    paths: BTreeMap<&'static str, BTreeMap<&'static str, Value>>,
+    paths: SortedMap<&'static str, SortedMap<&'static str, Value>>,
     requests: SchemaGenerator,
     responses: SchemaGenerator,
 }
@@ -314,7 +313,7 @@ impl Description {
             .with_transform(RecursiveTransform(clean_up));
         let responses = settings.clone().with_transform(RecursiveTransform(allow_new_fields));
         let mut api = Self {
-            paths: BTreeMap::new(),
+            paths: SortedMap::new(),
             requests: settings.for_deserialize().into_generator(),
             responses: responses.for_serialize().into_generator(),
         };
@@ -540,7 +539,7 @@ fn every_route_is_described() {
         format!("{method} {}", segments.collect::<Vec<_>>().join("/"))
     });
     assert_eq!(
-        arms.collect::<BTreeSet<_>>(),
+        arms.collect::<SortedSet<_>>(),
         described.collect(),
         "describe each route in openapi.rs, then run `{REGENERATE}`"
     );
@@ -549,7 +548,7 @@ fn every_route_is_described() {
 #[test]
 fn router_accepts_exactly_the_described_parameters_keys_and_bodies() {
     for (method, path, operation) in operations() {
-        let (mut target, mut names, mut takes_key) = (format!("{path}?"), BTreeSet::new(), false);
+        let (mut target, mut names, mut takes_key) = (format!("{path}?"), SortedSet::new(), false);
         for parameter in operation["parameters"].as_array().into_iter().flatten() {
             let name = parameter["name"].as_str().unwrap();
             let value = match (name, parameter["schema"]["type"].as_str().unwrap()) {

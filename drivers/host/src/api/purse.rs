@@ -1,13 +1,13 @@
 //! A plugin's budget. It counts everything that the node's player wins and loses at the tables
 //! where the plugin plays, so that the plugin's bets cannot lose more than the budget.
 
-use std::collections::BTreeMap;
 use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bitcraps_api::{CauseCode, Code, Outcome, RequestError};
 use bitcraps_protocol::chain::TransactionId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::files;
 use bitcraps_store::history::{History, Played};
@@ -25,7 +25,7 @@ pub(super) struct Purse {
 
 struct State {
     record: Record,
-    counted: BTreeMap<u32, Played>,
+    counted: SortedMap<u32, Played>,
     /// Bets that may not be in the account's history yet.
     open: Vec<Open>,
     /// The height from which `open` has all of the plugin's bets, once known. Bets from before a
@@ -42,10 +42,10 @@ struct State {
 struct Record {
     budget: u64,
     /// The point from which each table is counted.
-    tables: BTreeMap<u32, Since>,
+    tables: SortedMap<u32, Since>,
     /// The newest counted height and the net result, by table.
     #[serde(default)]
-    counted: BTreeMap<u32, (u64, i128)>,
+    counted: SortedMap<u32, (u64, i128)>,
     /// The price of the bets that `counted` may lack.
     #[serde(default)]
     open: u64,

@@ -4,17 +4,17 @@
 //! that no request is handled without a guard that its sender relies on.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use bitcraps_api::RequestError;
+use bitcraps_protocol::collections::SortedSet;
 
 /// The parameters of one request.
 pub(super) struct Query<'a> {
     /// Decoded names and values. A name without `=` has an empty value.
     given: Vec<(Cow<'a, str>, Cow<'a, str>)>,
     /// The names that the route has asked for.
-    known: BTreeSet<&'static str>,
+    known: SortedSet<&'static str>,
 }
 
 impl<'a> Query<'a> {
@@ -23,7 +23,7 @@ impl<'a> Query<'a> {
     pub(super) fn split(target: &'a str) -> (&'a str, Self) {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let given = form_urlencoded::parse(query.as_bytes()).collect();
-        (path, Self { given, known: BTreeSet::new() })
+        (path, Self { given, known: SortedSet::new() })
     }
 
     /// Reads a parameter, which may be given at most once.

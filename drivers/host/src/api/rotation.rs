@@ -1,12 +1,11 @@
 //! `POST /v1/rotations`: computes the member list for a new network key, and proposes or approves
 //! a key.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::names::Directory;
 use bitcraps_api::{CauseCode, Code, Names, RequestError, RotationRequest, RotationView};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Replica;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Command, CommandError};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
@@ -186,7 +185,7 @@ async fn index_blocks(
 }
 
 impl NewKeyView {
-    fn of(plan: &BTreeMap<PeerId, Membership>, names: &Names<'_>) -> Self {
+    fn of(plan: &SortedMap<PeerId, Membership>, names: &Names<'_>) -> Self {
         let select = |is_member| plan.iter().filter(move |(_, it)| it.is_member() == is_member);
         let show = |is_member| {
             let shown = select(is_member).take(MAX_SHOWN);

@@ -3,8 +3,6 @@
 //! A request with an idempotency key is signed, stored and only then submitted. The queue keeps other
 //! requests from taking its nonce in between, and a client that disconnects cannot interrupt it.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +14,7 @@ use std::time::{Duration, Instant};
 use bitcraps_api::{CauseCode, Code, Effect, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
+use bitcraps_protocol::collections::{Entry, SortedMap};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError};
 use bitcraps_protocol::time::Time;
@@ -45,7 +44,7 @@ pub(super) struct Submitter {
     thread: Option<JoinHandle<()>>,
     stop: StdArc<AtomicBool>,
     /// Keys of requests in progress, with the duplicates that wait for them.
-    locked: Mutex<BTreeMap<ScopedKey, Vec<oneshot::Sender<()>>>>,
+    locked: Mutex<SortedMap<ScopedKey, Vec<oneshot::Sender<()>>>>,
 }
 
 /// A validated operation that is ready to be signed.

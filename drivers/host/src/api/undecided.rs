@@ -1,9 +1,8 @@
 //! The node's own transactions whose outcome it does not know, for its status.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::{Effect, Outcome, Outcomes, UndecidedView};
 use bitcraps_protocol::chain::TransactionId;
+use bitcraps_protocol::collections::SortedMap;
 
 /// The most that are counted. Further ones are left out.
 const CAPACITY: usize = 4096;
@@ -12,7 +11,7 @@ const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The time of each submission, in Unix milliseconds.
 #[derive(Default)]
-pub(super) struct Undecided(BTreeMap<TransactionId, u64>);
+pub(super) struct Undecided(SortedMap<TransactionId, u64>);
 
 impl Undecided {
     pub(super) fn add(&mut self, id: TransactionId, since_ms: u64, outcomes: &Outcomes) {

@@ -1,9 +1,9 @@
 //! Loads the settings from the command line, the environment and the configuration file.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_store::host_options::RETIRED_SETTINGS;
 use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
@@ -185,7 +185,7 @@ fn printable(messages: &[String]) -> Vec<String> {
 }
 
 /// Names the variable in an error about a setting that was set through an alias.
-fn name_variable(problem: &mut String, names: &BTreeMap<&str, String>) {
+fn name_variable(problem: &mut String, names: &SortedMap<&str, String>) {
     let setting = problem.split(':').next().unwrap_or_default();
     let source = format!("({})", Source::Environment);
     if let Some(name) = names.get(setting)
@@ -196,7 +196,7 @@ fn name_variable(problem: &mut String, names: &BTreeMap<&str, String>) {
 }
 
 impl Chosen {
-    fn explained(self, profile: Option<Defaults>, variables: &BTreeMap<&str, String>) -> Choice {
+    fn explained(self, profile: Option<Defaults>, variables: &SortedMap<&str, String>) -> Choice {
         let Self { name, value, is_list, source } = self;
         let origin = match (source, profile.filter(|profile| profile.sets(name))) {
             (Source::Environment, _) => {
@@ -259,9 +259,9 @@ struct Environment {
     home: Option<PathBuf>,
     layer: RawSettings,
     /// Settings set by their canonical variable.
-    own: BTreeSet<&'static str>,
+    own: SortedSet<&'static str>,
     /// Settings set through an alias, with the alias.
-    names: BTreeMap<&'static str, String>,
+    names: SortedMap<&'static str, String>,
     problems: Vec<String>,
     ignored: Vec<String>,
 }
@@ -436,7 +436,7 @@ fn read_file(
     for problem in grouped_decimals(&plain) {
         problems.push(format!("{problem} (in {})", path.display()));
     }
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (name, value) in table {
         let name = name.to_lowercase().replace('-', "_");
         if !seen.insert(name.clone()) {

@@ -5,13 +5,13 @@
 //! them. They fill a bounded list and may trigger a dial; the handshake then authenticates the
 //! peer.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
 use mdns_sd::{IfKind, Receiver, ResolvedService, ServiceDaemon, ServiceEvent, ServiceInfo};
@@ -210,7 +210,7 @@ fn keep_announcing(daemon: &Arc<ServiceDaemon>, announcement: Announcement, hand
 
 /// Suggests the addresses of other nodes of the network to the node.
 fn suggest(found: &Receiver<ServiceEvent>, network: &str, own: &str, links: &Links) {
-    let mut suggested: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
+    let mut suggested: SortedMap<SocketAddr, Instant> = SortedMap::new();
     while let Ok(event) = found.recv() {
         let Some(other) = resolved(event) else { continue };
         if other.network != network || other.node == own {
@@ -235,7 +235,7 @@ pub fn look_around(span: Duration) -> Result<Vec<Found>, LanError> {
     let daemon = ServiceDaemon::new().map_err(LanError)?;
     let announced = daemon.browse(SERVICE).map_err(LanError)?;
     let end = Instant::now() + span;
-    let mut found = BTreeMap::new();
+    let mut found = SortedMap::new();
     while let Ok(event) = announced.recv_deadline(end) {
         if let Some(one) = resolved(event)
             && (found.len() < MAX_FOUND || found.contains_key(&one.node))

@@ -1,10 +1,10 @@
 //! Tracks unreachable peers, and validators that are away or silent, for the status and the log.
 //! The node does not use this to decide whom to dial.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::{CloseReason, Endpoint, Fault};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{Status, ValidatorReport};
@@ -30,17 +30,17 @@ pub(crate) struct Contacts(Mutex<Known>);
 #[derive(Debug, Default)]
 struct Known {
     /// The endpoints suggested to the node, each with its current failure.
-    wanted: BTreeMap<Endpoint, Option<Trouble>>,
+    wanted: SortedMap<Endpoint, Option<Trouble>>,
     /// For `wanted` endpoints, the transport's explanation of a link that is about to end.
-    wrong_protocols: BTreeMap<Endpoint, &'static str>,
+    wrong_protocols: SortedMap<Endpoint, &'static str>,
     /// The endpoints that come from a ticket or an earlier run.
-    remembered: BTreeSet<Endpoint>,
+    remembered: SortedSet<Endpoint>,
     /// The node last known at each of the `wanted` endpoints.
-    owners: BTreeMap<Endpoint, PeerId>,
+    owners: SortedMap<Endpoint, PeerId>,
     /// The owners that have been validators.
-    validator_owners: BTreeSet<PeerId>,
+    validator_owners: SortedSet<PeerId>,
     /// The validators of the current epoch.
-    validators: BTreeMap<PeerId, Attendance>,
+    validators: SortedMap<PeerId, Attendance>,
     /// The view at the last call of [`Contacts::see`].
     view: View,
     started_ms: u64,

@@ -5,9 +5,9 @@
 //! its links to that peer has ever lasted. This is only a guess, so the pause is bounded, and the
 //! peer can still dial this node.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::Time;
@@ -29,8 +29,8 @@ pub(super) const REASON: &str = "it keeps dropping this restored node, so dials 
 /// The connections of a restored node since its start.
 #[derive(Default)]
 pub(super) struct Displacement {
-    peers: BTreeMap<PeerId, Record>,
-    owners: BTreeMap<Endpoint, PeerId>,
+    peers: SortedMap<PeerId, Record>,
+    owners: SortedMap<Endpoint, PeerId>,
 }
 
 #[derive(Default)]

@@ -1,13 +1,13 @@
 //! The state of the iroh transport that the core does not know: the connection to each gateway,
 //! and whether each link is direct. The transport writes it, and the status and metrics read it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
 use bitcraps_api::{GatewayProblem, GatewayView};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::LinkId;
 use bytes::Bytes;
 
@@ -24,9 +24,9 @@ pub struct Gateways(Mutex<State>);
 struct State {
     keys: Option<NodeKeys>,
     gateways: Vec<(Gateway, GatewayView)>,
-    degraded: BTreeMap<Gateway, (GatewayProblem, Instant)>,
-    routes: BTreeMap<LinkId, Route>,
-    validators: BTreeSet<RelayKey>,
+    degraded: SortedMap<Gateway, (GatewayProblem, Instant)>,
+    routes: SortedMap<LinkId, Route>,
+    validators: SortedSet<RelayKey>,
     refused: u64,
     /// Weak, because the service holds the node's handle.
     key_service: Option<Weak<dyn KeyService>>,
@@ -143,7 +143,7 @@ impl Gateways {
         lock(&self.0).validators.contains(&key)
     }
 
-    pub(crate) fn set_validators(&self, keys: BTreeSet<RelayKey>) {
+    pub(crate) fn set_validators(&self, keys: SortedSet<RelayKey>) {
         lock(&self.0).validators = keys;
     }
 

@@ -3,10 +3,9 @@
 //! `known-peers` holds only addresses that this node dialled, and players evict them. Here both
 //! ends of a link store the other's announced address, so they reconnect even if one has moved.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::endpoint::is_peer_address;
 use bitcraps_api::gateway::{IrohEndpoint, RelayKey};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::data_dir::DataDir;
@@ -23,7 +22,7 @@ const MAX_ADDRESSES: usize = 6;
 /// The content of the file: one line per validator, with its key and its addresses.
 pub(crate) struct KnownValidators {
     data_dir: DataDir,
-    addresses: BTreeMap<PeerId, Vec<String>>,
+    addresses: SortedMap<PeerId, Vec<String>>,
 }
 
 impl KnownValidators {
@@ -51,7 +50,7 @@ impl KnownValidators {
     /// Stores the current validators' announcements. One that is offline keeps its last addresses.
     pub(crate) fn update(
         &mut self,
-        validators: BTreeMap<PeerId, Vec<Endpoint>>,
+        validators: SortedMap<PeerId, Vec<Endpoint>>,
         writes: &PendingWrites,
     ) {
         let known = validators.into_iter().filter_map(|(peer, endpoints)| {
@@ -59,7 +58,7 @@ impl KnownValidators {
                 endpoints.iter().filter_map(lasting_address).take(MAX_ADDRESSES).collect();
             Some((peer, if new.is_empty() { self.addresses.get(&peer)?.clone() } else { new }))
         });
-        let addresses: BTreeMap<_, _> = known.take(MAX_VALIDATORS).collect();
+        let addresses: SortedMap<_, _> = known.take(MAX_VALIDATORS).collect();
         if addresses == self.addresses {
             return;
         }

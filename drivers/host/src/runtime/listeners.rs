@@ -1,15 +1,16 @@
 //! Counts the connections that a node's TCP listeners accept from other machines. None at all
 //! suggests a firewall or a wrong address.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::sys::sync::{Mutex, lock};
 
 /// A node's listeners for peers and pages.
 #[derive(Debug, Default)]
-pub struct Listeners(Mutex<BTreeMap<SocketAddr, u64>>);
+pub struct Listeners(Mutex<SortedMap<SocketAddr, u64>>);
 
 impl Listeners {
     /// Registers a listener that is bound to `at`.
@@ -25,7 +26,7 @@ impl Listeners {
     }
 
     /// Returns each listener's address, with its number of connections from other machines.
-    pub fn remote_connections(&self) -> BTreeMap<SocketAddr, u64> {
+    pub fn remote_connections(&self) -> SortedMap<SocketAddr, u64> {
         lock(&self.0).clone()
     }
 }

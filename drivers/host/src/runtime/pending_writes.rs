@@ -1,8 +1,7 @@
 //! Repeats the failed writes of small files that only the next start needs. They must not stop the
 //! node, and their content may never change again.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_store::data_dir::DataDirError;
 
 use crate::runtime::services::Services;
@@ -17,7 +16,7 @@ const MAX_ADDITIONS: usize = 16;
 /// The failed writes of each file, oldest first. Locked during a write, so that a retry cannot
 /// overwrite newer content.
 #[derive(Default)]
-pub(crate) struct PendingWrites(Mutex<BTreeMap<&'static str, Vec<Failed>>>);
+pub(crate) struct PendingWrites(Mutex<SortedMap<&'static str, Vec<Failed>>>);
 
 struct Failed {
     write: Write,

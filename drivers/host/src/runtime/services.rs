@@ -1,10 +1,10 @@
 //! Health of the services that can fail without stopping the node, such as listeners, backups and
 //! logs.
 
-use std::collections::BTreeMap;
 use std::io;
 
 use bitcraps_api::BluetoothView;
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
@@ -12,7 +12,7 @@ use crate::sys::sync::{Mutex, lock};
 /// The health of each of a node's services.
 #[derive(Debug, Default)]
 pub struct Services {
-    troubles: Mutex<BTreeMap<&'static str, Option<Trouble>>>,
+    troubles: Mutex<SortedMap<&'static str, Option<Trouble>>>,
     bluetooth: Mutex<Option<BluetoothView>>,
 }
 

@@ -43,7 +43,6 @@ fn spawn(state: State, metrics: StdArc<Metrics>) -> Option<JoinHandle<()>> {
 
 #[cfg(all(test, not(feature = "loom")))]
 mod tests {
-
     use bitcraps_protocol::testing::TestChain;
 
     use super::*;

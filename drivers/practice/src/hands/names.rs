@@ -1,9 +1,8 @@
 //! The names of a hand's players. The core's [`Name`] holds only a key or a short ASCII word, so
 //! any other name that a table allows is played under a generated key.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::names::visible;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::craps::hand::{Hand, Name};
 use bitcraps_protocol::wire::limits::NAME_BYTES;
@@ -14,9 +13,9 @@ const GENERATED: &str = "\"fffffffffffffffffffffffffffffffffffffffffffffffffffff
 /// The names that one hand has used.
 #[derive(Default)]
 pub(super) struct Names {
-    known: BTreeMap<String, Name>,
+    known: SortedMap<String, Name>,
     /// The first spelling of each name, by its lower case.
-    spellings: BTreeMap<String, String>,
+    spellings: SortedMap<String, String>,
     /// The names with generated keys, as JSON strings. A key ends with its index.
     generated: Vec<String>,
 }

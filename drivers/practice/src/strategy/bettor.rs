@@ -3,8 +3,7 @@
 //! The parts are visited once per roll, so a roll has a bounded number of orders whether or not
 //! the table accepts them.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Call, Chips, Number, Outcome};
 
 use super::part::{Counts, Flat, Group, Progression, Wager, origin};
@@ -22,7 +21,7 @@ pub(super) struct Bettor<'a> {
     /// The length of each part's streak.
     streaks: Vec<usize>,
     /// The part that last set each bet's stake, and whose streak its outcome counts for.
-    owners: BTreeMap<Bet, usize>,
+    owners: SortedMap<Bet, usize>,
     /// The position in two passes over the parts, of which the second is for odds. `None` until
     /// the first order after a roll.
     cursor: Option<usize>,
@@ -40,7 +39,7 @@ impl<'a> Bettor<'a> {
             session_net: 0,
             stop: None,
             streaks: vec![0; strategy.parts.len()],
-            owners: BTreeMap::new(),
+            owners: SortedMap::new(),
             cursor: None,
             visited: Vec::new(),
             notes: Notes::default(),

@@ -11,13 +11,13 @@
 mod player;
 mod report;
 
-use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Chips, Dice, Number, Rules};
 use serde::Serialize;
 
@@ -51,7 +51,7 @@ pub struct Roll {
     /// The point before the roll.
     pub point: Option<Number>,
     /// The bets that were up for the roll.
-    pub up: BTreeMap<Bet, Chips>,
+    pub up: SortedMap<Bet, Chips>,
     /// The dice.
     pub dice: Dice,
     /// The session's net result after the roll. A commission counts from when it is paid.
@@ -65,10 +65,10 @@ type Kind = (Bet, Chips, Option<Number>);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Tally {
     rolls: u64,
-    nets: BTreeMap<i64, u64>,
-    lengths: BTreeMap<u64, u64>,
+    nets: SortedMap<i64, u64>,
+    lengths: SortedMap<u64, u64>,
     /// The number of times that each bet was placed or, if the strategy has state, decided.
-    made: BTreeMap<Kind, u64>,
+    made: SortedMap<Kind, u64>,
     /// The number of complete sessions.
     sessions: u64,
     /// The number of sessions that exhausted the bankroll.
@@ -158,7 +158,7 @@ pub fn trace(
 
 impl Tally {
     fn add(&mut self, other: Self) {
-        fn sum<K: Ord>(into: &mut BTreeMap<K, u64>, from: BTreeMap<K, u64>) {
+        fn sum<K: Ord>(into: &mut SortedMap<K, u64>, from: SortedMap<K, u64>) {
             for (key, count) in from {
                 *into.entry(key).or_default() += count;
             }

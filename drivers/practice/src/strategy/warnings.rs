@@ -1,8 +1,8 @@
 //! Warnings about lines of a strategy that were not played as written.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::odds::Offer;
 use bitcraps_protocol::craps::{Bet, Chips, Number, Rules};
 use serde::Serialize;
@@ -46,7 +46,7 @@ pub(super) enum Note {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Notes {
     used: Vec<bool>,
-    notes: BTreeSet<(usize, Note)>,
+    notes: SortedSet<(usize, Note)>,
 }
 
 impl Notes {
@@ -70,7 +70,7 @@ impl Notes {
 
     /// Returns at most one warning of each kind per line, in the order of the lines.
     pub(super) fn warnings(&self, strategy: &Strategy, rules: &Rules) -> Vec<Warning> {
-        let mut found = BTreeMap::new();
+        let mut found = SortedMap::new();
         for (index, part) in strategy.parts.iter().enumerate() {
             if self.used.get(index) != Some(&true) {
                 let key = (part.line, WarningKind::Unused);

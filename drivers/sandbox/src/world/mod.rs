@@ -3,7 +3,7 @@
 mod links;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -12,6 +12,7 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::cluster::{
     Arrival, Cluster, Crash, Delays, Disk, EventQueue, Machine, Step,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{Action, Command, Event, Label, LinkId, Notice, Record};
@@ -59,7 +60,7 @@ pub(crate) struct World {
     /// The one-way delay of each pair's link.
     delays: Vec<Duration>,
     /// By the id that the validator knows.
-    page_links: BTreeMap<LinkId, PageLink>,
+    page_links: SortedMap<LinkId, PageLink>,
     last_page_link: u32,
     reports: VecDeque<Report>,
 }
@@ -143,7 +144,7 @@ impl World {
             identities,
             witness: None,
             delays: Vec::new(),
-            page_links: BTreeMap::new(),
+            page_links: SortedMap::new(),
             last_page_link: 0,
             reports: VecDeque::new(),
         };

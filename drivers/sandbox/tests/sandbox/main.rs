@@ -6,11 +6,11 @@ mod show;
 mod tournament;
 mod visit;
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::testing::sampling::choose;
 use bitcraps_sandbox::{
     Control, Input, MAX_VIEWS, NotOfferedError, Outcome, TracedView, Update, VALIDATORS,
@@ -27,7 +27,7 @@ fn seeds() -> Range<u64> {
     0..std::env::var("SANDBOX_SEEDS").map_or(choose(6, 20), |count| count.parse().unwrap())
 }
 
-fn voters(view: &TracedView, kind: VoteKind) -> BTreeSet<usize> {
+fn voters(view: &TracedView, kind: VoteKind) -> SortedSet<usize> {
     view.votes.iter().filter(|vote| vote.kind == kind).map(|vote| vote.validator).collect()
 }
 
@@ -52,9 +52,9 @@ fn visitor_verifies_twenty_rolls_and_a_second_run_is_identical() {
     };
     let visit = run(1);
     let table = &visit.sandbox.node(0).unwrap().state().table(TableId(1)).unwrap().table;
-    let settled: BTreeSet<[u8; 2]> = table.history().map(|dice| dice.faces().into()).collect();
+    let settled: SortedSet<[u8; 2]> = table.history().map(|dice| dice.faces().into()).collect();
     let traced: Vec<_> = visit.views.values().filter_map(|view| view.dice).collect();
-    assert_eq!((traced.len(), BTreeSet::from_iter(traced)), (20, settled));
+    assert_eq!((traced.len(), SortedSet::from_iter(traced)), (20, settled));
     assert_eq!(table.seats().len(), 4);
     let node = visit.sandbox.node(3).unwrap();
     assert_eq!(&*node.state().name(&node.address().peer).unwrap().name, "Validator 4");
@@ -142,7 +142,7 @@ fn rolls_settle_with_any_one_validator_down_and_it_has_no_votes() {
         let decided = later.iter().filter(|view| view.outcome >= Outcome::Nullified);
         let outcomes = decided.map(|view| (view.leader == validator, view.outcome));
         let expected = [(false, Outcome::Final), (true, Outcome::Nullified)];
-        assert_eq!(BTreeSet::from_iter(outcomes), expected.into());
+        assert_eq!(SortedSet::from_iter(outcomes), expected.into());
         repair(&mut visit);
     }
     let finals: Vec<_> = visit.views.values().filter(|it| it.outcome == Outcome::Final).collect();
@@ -250,7 +250,7 @@ fn voting_twice_marks_that_key_within_ten_views() {
         visit.run_for(SECOND);
         assert_eq!(marked(&visit, other), [cheat]);
         let traced = visit.views.values().filter_map(|view| view.equivocator);
-        assert_eq!(BTreeSet::from_iter(traced), [cheat].into(), "seed {seed}");
+        assert_eq!(SortedSet::from_iter(traced), [cheat].into(), "seed {seed}");
         let accused = visit.updates.iter().filter_map(|update| match update {
             Update::Evidence { reporter, validator, .. } => {
                 assert_ne!(reporter, validator, "seed {seed}");
@@ -258,7 +258,7 @@ fn voting_twice_marks_that_key_within_ten_views() {
             }
             _ => None,
         });
-        assert_eq!(BTreeSet::from_iter(accused), [cheat].into(), "seed {seed}");
+        assert_eq!(SortedSet::from_iter(accused), [cheat].into(), "seed {seed}");
         let proofs = Vec::from_iter(visit.updates.iter().filter_map(|update| match update {
             Update::Conviction(conviction) => Some(&conviction.votes[..]),
             _ => None,

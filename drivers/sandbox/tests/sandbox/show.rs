@@ -1,9 +1,9 @@
 //! The sandbox as a visitor sees it who only watches.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::testing::sampling::choose;
 use bitcraps_sandbox::{Control, Outcome, Pace, StallView, Update, VALIDATORS, VoteKind};
 use serde_json::json;
@@ -38,7 +38,7 @@ fn bots_roll_steadily_on_the_newest_rules_and_each_roll_shows_its_shares() {
     let rolls = Vec::from_iter(visit.views.values().filter(|view| view.has_roll).cloned());
     assert_eq!(rolls.len(), count);
     for view in &rolls[count - 5..] {
-        let sharers = BTreeSet::from_iter(view.shares.iter().map(|share| share.validator));
+        let sharers = SortedSet::from_iter(view.shares.iter().map(|share| share.validator));
         assert_eq!(sharers.len(), QUORUM);
         assert!(sharers.is_subset(&voters(view, VoteKind::Finalize)), "{view:?}");
         let receipt = visit.retry(json!({"ask": "receipt", "table": 1, "round": view.round}));
@@ -88,7 +88,7 @@ fn diagnostics_explain_skipped_views_a_stall_and_a_catch_up() {
     let skipped = visit.views.values().rfind(|view| view.outcome == Outcome::Nullified).unwrap();
     assert_eq!((skipped.leader, skipped.failure.as_ref().unwrap().reason), (1, "leader_absent"));
     let unheard = visit.views.values().flat_map(|view| &view.votes).filter(|it| it.is_cut_off);
-    assert_eq!(BTreeSet::from_iter(unheard.map(|vote| vote.validator)), [1].into());
+    assert_eq!(SortedSet::from_iter(unheard.map(|vote| vote.validator)), [1].into());
 
     visit.control(3, Control::Crash);
     visit.run_for(6 * SECOND);

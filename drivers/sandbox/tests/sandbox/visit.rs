@@ -1,13 +1,13 @@
 //! A sandbox with the page's node as its visitor, on simulated time. Every step checks agreement
 //! and conservation.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
@@ -33,17 +33,17 @@ pub(crate) struct Visit {
     pub(crate) now: Time,
     pub(crate) updates: Vec<Update>,
     /// The latest form of every view, by epoch and number.
-    pub(crate) views: BTreeMap<(u64, u64), TracedView>,
+    pub(crate) views: SortedMap<(u64, u64), TracedView>,
     seed: u64,
     network: Option<NetworkView>,
     page: Option<Page>,
     /// The page's links, with their validators.
-    links: BTreeMap<LinkId, usize>,
+    links: SortedMap<LinkId, usize>,
     dials: u64,
     next_dial: Time,
     requests: u32,
-    responses: BTreeMap<u32, Result<Value, RequestError>>,
-    headers: BTreeMap<u64, Header>,
+    responses: SortedMap<u32, Result<Value, RequestError>>,
+    headers: SortedMap<u64, Header>,
 }
 
 pub(crate) fn rng(seed: u64) -> Rng {
@@ -98,16 +98,16 @@ impl Visit {
             sandbox,
             now: Time::ZERO,
             updates: Vec::new(),
-            views: BTreeMap::new(),
+            views: SortedMap::new(),
             seed,
             network: None,
             page: None,
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             dials: 0,
             next_dial: Time::ZERO,
             requests: 0,
-            responses: BTreeMap::new(),
-            headers: BTreeMap::new(),
+            responses: SortedMap::new(),
+            headers: SortedMap::new(),
         };
         visit.pace(Pace { roll_pause_ms: ROLL_PAUSE_MS, needs_visitor: true });
         visit.step(Time::ZERO);

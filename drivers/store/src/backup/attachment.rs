@@ -8,11 +8,11 @@
 //!         · ChaCha20-Poly1305 of a map from names to contents, with all before as associated data
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
 use bitcraps_api::user_file;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::{decode, encode};
 use chacha20poly1305::aead::{Aead as _, Payload};
@@ -65,7 +65,7 @@ impl Attached {
 
 /// The contents of files, by their paths in the data directory.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Attachment(pub(crate) BTreeMap<String, Vec<u8>>);
+pub(crate) struct Attachment(pub(crate) SortedMap<String, Vec<u8>>);
 
 impl Attachment {
     /// Reads the files in `data_dir`, and returns them with the first error. One that is unreadable
@@ -168,7 +168,7 @@ pub(crate) fn lines(file: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Returns the distinct lines of `files` in order, or `None` if there are none.
 pub(crate) fn union<'a>(files: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let lines = files.flat_map(lines).filter(|line| seen.insert(*line));
     let text: Vec<u8> = lines.flat_map(|line| [line, b"\n"].concat()).collect();
     (!text.is_empty()).then_some(text)

@@ -5,10 +5,10 @@
 //! heights nor dates decide alone: the most recent backup wins, unless a higher one continues it.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
@@ -36,7 +36,7 @@ pub(super) struct Blocks {
 }
 
 /// The blocks of the files that were read, by name.
-pub(super) type BlockCache = BTreeMap<String, Rc<Blocks>>;
+pub(super) type BlockCache = SortedMap<String, Rc<Blocks>>;
 
 impl Catalog<'_> {
     /// Returns the one of `backups`, oldest first, that was played last.

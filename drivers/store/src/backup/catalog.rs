@@ -1,10 +1,10 @@
 //! One node's files in a target.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::Keypair;
 
 use super::attachment::{Attachment, NETWORK_KEYS};
@@ -36,7 +36,7 @@ pub struct Catalog<'a> {
     /// The current time, in Unix seconds.
     pub(super) now: u64,
     /// The names of the files that have turned out to be damaged.
-    damaged: BTreeSet<String>,
+    damaged: SortedSet<String>,
     pub(super) blocks: RefCell<BlockCache>,
 }
 

@@ -1,11 +1,11 @@
 //! The fuzz target `backup`: sets of validly encrypted backups with arbitrary content.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::sync::{LazyLock, Mutex, MutexGuard};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Action, Command, Event, Label, Record};
 use bitcraps_protocol::fuzzing::{self, Choices, Decisions, assert_printable};
@@ -49,7 +49,7 @@ pub fn backup(bytes: &[u8]) {
     LazyLock::force(&GENUINE);
     let store = Memory::default();
     let count = 1 + choices.below(MAX_BACKUPS);
-    let written: BTreeMap<String, Written> =
+    let written: SortedMap<String, Written> =
         (0..count).map(|index| write(&store, index as u8, &mut choices)).collect();
     let listing = list(&store).expect("memory does not fail");
     assert_eq!(listing.backups.len() + listing.unreadable.len(), written.len());
@@ -57,7 +57,7 @@ pub fn backup(bytes: &[u8]) {
         let chain = chain(&listing.backups, last);
         assert_eq!(chain.last(), Some(last));
         assert!(chain.windows(2).all(|pair| pair[0].newest <= pair[1].after), "{chain:?}");
-        assert_eq!(chain.iter().map(|it| &it.name).collect::<BTreeSet<_>>().len(), chain.len());
+        assert_eq!(chain.iter().map(|it| &it.name).collect::<SortedSet<_>>().len(), chain.len());
         if gaps(&chain).is_empty() {
             check_reading(&store, &chain, &written);
             continue;
@@ -131,7 +131,7 @@ fn change(bytes: &mut Vec<u8>, choices: &mut Choices<'_>) {
     }
 }
 
-fn check_reading(store: &Memory, chain: &[Backup], written: &BTreeMap<String, Written>) {
+fn check_reading(store: &Memory, chain: &[Backup], written: &SortedMap<String, Written>) {
     let mut records = Records::open(store, chain, &KEYPAIR);
     let read = records.genesis().and_then(|genesis| {
         let entries = records
@@ -148,7 +148,7 @@ fn check_reading(store: &Memory, chain: &[Backup], written: &BTreeMap<String, Wr
 /// rejected. Omits the records that begin and complete a snapshot, which depend on their neighbours.
 fn expected(
     chain: &[Backup],
-    written: &BTreeMap<String, Written>,
+    written: &SortedMap<String, Written>,
 ) -> Option<(Vec<u8>, Vec<Record>, Height)> {
     let (mut genesis, mut records, mut newest) = (None, Vec::new(), Height(0));
     for backup in chain {
@@ -206,12 +206,12 @@ fn genuine_records() -> Vec<Record> {
 }
 
 #[derive(Debug, Default)]
-struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
+struct Memory(Mutex<SortedMap<String, Vec<u8>>>);
 
 struct MemoryFile<'a>(&'a Memory, Vec<u8>);
 
 impl Memory {
-    fn files(&self) -> MutexGuard<'_, BTreeMap<String, Vec<u8>>> {
+    fn files(&self) -> MutexGuard<'_, SortedMap<String, Vec<u8>>> {
         self.0.lock().expect("only one thread uses it")
     }
 }

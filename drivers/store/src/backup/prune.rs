@@ -5,9 +5,9 @@
 //! is wrong cannot expire everything.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use bitcraps_protocol::block::{BlockHash, Height};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
@@ -40,7 +40,7 @@ pub struct Pruning {
     /// The number of backups that stay although their dates have expired.
     pub spared: usize,
     /// The names of the files that lead to the best backup.
-    main_chain: BTreeSet<String>,
+    main_chain: SortedSet<String>,
 }
 
 impl Retention {
@@ -68,7 +68,7 @@ impl Catalog<'_> {
         candidates.extend(self.history.iter().cloned());
         // A file is judged before those that may cover it.
         candidates.sort_by_key(|it| (it.is_history(), it.newest, Reverse(it.after), it.recency()));
-        let mut intact = BTreeSet::new();
+        let mut intact = SortedSet::new();
         for file in candidates {
             let is_covered = match keypair {
                 Some(keypair) => self.is_covered(&file, &staying, keypair),

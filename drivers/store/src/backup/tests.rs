@@ -1,9 +1,9 @@
 //! The files of backups. `rescue::tests` has those that need a real chain.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::slice::from_ref;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::wire::{Hash, encode};
@@ -122,7 +122,7 @@ fn backup_has_its_files_encrypted_and_whole() {
     files.iter().for_each(|(name, text)| fs::write(home.path().join(name), text).unwrap());
     fs::write(home.path().join("api.token"), "stays on this machine").unwrap();
     let (backup, target) = (made(home.path(), place.path(), 10), Directory::new(place.path()));
-    let expected = BTreeMap::from(files.map(|(name, text)| (name.into(), text.into())));
+    let expected = SortedMap::from(files.map(|(name, text)| (name.into(), text.into())));
     assert!(Attachment::read(&target, &backup, &keypair()).unwrap().unwrap().0 == expected);
     assert!(Attachment::read(&target, &backup, &Keypair::from_seed([4; 32])).is_err());
     let bytes = fs::read(place.path().join(&backup.name)).unwrap();
@@ -174,7 +174,7 @@ fn keys_that_0_8_has_shared_come_from_either_holder() {
     let keys = || Attachment::read(&target, &last, &keypair()).unwrap().unwrap().0;
     for (holder, expected) in holders.iter().zip([all, own]) {
         target.remove(holder).unwrap();
-        assert_eq!(keys(), BTreeMap::from([(FILE.into(), expected.into_bytes())]));
+        assert_eq!(keys(), SortedMap::from([(FILE.into(), expected.into_bytes())]));
     }
 }
 

@@ -224,7 +224,7 @@ pub(crate) fn archived() -> impl Iterator<Item = (String, String)> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+    use bitcraps_protocol::collections::SortedSet;
 
     use super::*;
 
@@ -244,7 +244,7 @@ mod tests {
             group-terms nights invitations idempotency-keys milestone successors peers known-peers \
             known-validators via via-roots ticket-gateways history.redb bot-1 bot-2 bot-3 bot-4 \
             bot-5 bot-6 bot-7 bot-8";
-        let entries: BTreeSet<_> = archived().map(|(entry, _)| entry).collect();
+        let entries: SortedSet<_> = archived().map(|(entry, _)| entry).collect();
         assert_eq!(entries, released.split(' ').map(str::to_owned).collect());
     }
 }

@@ -1,12 +1,11 @@
 //! Records the effects of final blocks in the books of accounts and banks.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{BlockHash, Height};
 use bitcraps_protocol::chain::game::{Movement, MovementKind};
 use bitcraps_protocol::chain::{
     Cause, Effects, Operation, Slot, State, TableEffect, TableId, rules,
 };
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Chips, Player, RollResult, Settlement, TableEvent};
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::PeerId;
@@ -148,7 +147,7 @@ impl<'t> BatchWriter<'t> {
 
     /// Continues the sessions of the players seated in `state`, and ends all others.
     fn carry_seats(&mut self, at: Stamp, state: &State) -> Result<(), HistoryError> {
-        let mut taken = BTreeSet::new();
+        let mut taken = SortedSet::new();
         for (id, entry) in state.tables() {
             for seat in entry.table.seats() {
                 let book = self.rows.book(Owner::Account(PeerId(seat.player.0)))?.id;

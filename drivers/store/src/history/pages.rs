@@ -1,8 +1,7 @@
 //! Paged reads of a book. Reads only the returned entries, plus a binary search for the first.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::chain::State;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use redb::{ReadOnlyTable, ReadTransaction, ReadableTable, TableError};
 
 use super::entry::{Book, Entry, Owner, Session};
@@ -40,7 +39,7 @@ pub struct Page {
     /// The sessions to which the entries belong, oldest first.
     pub sessions: Vec<Session>,
     /// The names of the tables that the entries refer to.
-    pub names: BTreeMap<u32, String>,
+    pub names: SortedMap<u32, String>,
 }
 
 impl History {
@@ -161,7 +160,7 @@ impl Page {
         reading: &ReadTransaction,
         book: &Book,
     ) -> Result<(), HistoryError> {
-        let wanted: BTreeSet<u64> = self.entries.iter().map(|entry| entry.session).collect();
+        let wanted: SortedSet<u64> = self.entries.iter().map(|entry| entry.session).collect();
         let sessions = reading.open_table(SESSIONS)?;
         for number in wanted.into_iter().filter(|number| *number > 0) {
             let session = sessions.get((book.id, number))?;
@@ -172,7 +171,7 @@ impl Page {
     }
 
     fn read_names(&mut self, reading: &ReadTransaction) -> Result<(), HistoryError> {
-        let tables: BTreeSet<u32> = self.entries.iter().map(|entry| entry.table).collect();
+        let tables: SortedSet<u32> = self.entries.iter().map(|entry| entry.table).collect();
         for table in tables.into_iter().filter(|table| *table > 0) {
             let name = book(reading, Owner::Bank(table))?.and_then(|bank| bank.table);
             self.names.extend(name.map(|(_, name)| (table, name)));

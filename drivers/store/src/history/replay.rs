@@ -1,10 +1,10 @@
 //! Re-executes a journal's final blocks on a copy of the state.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height};
 use bitcraps_protocol::chain::{BlockError, Body, Effects, Genesis, Replica, Slot, State, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::{Label, Position, Record};
@@ -50,7 +50,7 @@ pub(super) struct Executed {
     pub(super) body: Body,
     pub(super) effects: Effects,
     /// The rules of the tables that had a pending roll before the block, if it has coins.
-    pub(super) rules: BTreeMap<TableId, Rules>,
+    pub(super) rules: SortedMap<TableId, Rules>,
 }
 
 /// The result of searching for a checkpoint's state.

@@ -1,13 +1,13 @@
 //! Runs a single validator with several players, a simulated clock and a real journal. The history
 //! must add up to the chain's balances, whatever happens to the files.
 
-use std::collections::BTreeMap;
 use std::fs;
 
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
     BlockError, Operation, Replica, TableAction, TableId, Transaction, ValidatorCard, rules,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
@@ -38,7 +38,7 @@ struct HistoryFixture {
     genesis: Genesis,
     /// The first one is the validator, which owns the table.
     keys: Vec<Keypair>,
-    nonces: BTreeMap<PeerId, u64>,
+    nonces: SortedMap<PeerId, u64>,
     node: Node,
     journal: Journal,
     now: Time,
@@ -65,7 +65,7 @@ impl HistoryFixture {
         journal::prepare(&journal::directory(directory.path())).unwrap();
         let (mut node, journal) = open(directory.path(), &genesis, &keys[0], None, Time::ZERO);
         node.begin_with_rules(version);
-        let (nonces, rng) = (BTreeMap::new(), Rng::new([9; 32]));
+        let (nonces, rng) = (SortedMap::new(), Rng::new([9; 32]));
         let (now, rolls) = (Time::ZERO, Vec::new());
         let mut fixture = Self { directory, genesis, keys, nonces, node, journal, now, rng, rolls };
         fixture.until(|node| node.state().meta().dice_key.is_some());

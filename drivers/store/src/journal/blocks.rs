@@ -3,10 +3,10 @@
 //! Blocks are in height order, so a block that the index lacks is found by scanning from an earlier
 //! one. Consecutive blocks cost their size, because the scan continues where the last one ended.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Label, Position};
 use bitcraps_protocol::journal::segment::Entry;
 use bytes::Bytes;
@@ -24,12 +24,12 @@ pub(super) struct Blocks {
     directory: PathBuf,
     /// The block that was read last, and a reader at its end.
     last: Option<(Height, Reader)>,
-    passed: BTreeMap<Height, Location>,
+    passed: SortedMap<Height, Location>,
 }
 
 impl Blocks {
     pub(super) fn new(directory: &Path) -> Self {
-        Self { directory: directory.to_owned(), last: None, passed: BTreeMap::new() }
+        Self { directory: directory.to_owned(), last: None, passed: SortedMap::new() }
     }
 
     /// Closes the open segment, so that its removal frees the disk.

@@ -2,18 +2,19 @@
 //! clean: they stay readable until a power failure, but no later sync writes them.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::io::{self, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+
+use bitcraps_protocol::collections::SortedMap;
 
 #[derive(Default)]
 struct Cache {
     fails_next: bool,
     /// Bytes that the next sync writes.
-    dirty: BTreeMap<PathBuf, Vec<Range<u64>>>,
+    dirty: SortedMap<PathBuf, Vec<Range<u64>>>,
     /// Bytes that no sync writes.
-    lost: BTreeMap<PathBuf, Vec<Range<u64>>>,
+    lost: SortedMap<PathBuf, Vec<Range<u64>>>,
 }
 
 thread_local! {

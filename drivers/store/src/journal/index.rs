@@ -2,9 +2,10 @@
 //! fills up, keeps only every second, fourth and so on. Other blocks are found by scanning forward
 //! from an indexed one.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Label, Position};
 
 use super::Location;
@@ -15,9 +16,9 @@ const MAX_LOCATIONS: usize = 65_536;
 /// The locations of the blocks whose heights are multiples of a stride.
 #[derive(Debug)]
 pub(super) struct Index {
-    locations: BTreeMap<Height, Location>,
+    locations: SortedMap<Height, Location>,
     /// Checkpoint locations, at most one per segment, by the height of the following block.
-    checkpoints: BTreeMap<Height, Location>,
+    checkpoints: SortedMap<Height, Location>,
     stride: u64,
     limit: usize,
     /// The first and last heights of each run of consecutive blocks. A gap occurs where the node
@@ -37,8 +38,8 @@ impl Index {
 
     fn with_capacity(limit: usize) -> Self {
         Self {
-            locations: BTreeMap::new(),
-            checkpoints: BTreeMap::new(),
+            locations: SortedMap::new(),
+            checkpoints: SortedMap::new(),
             stride: 1,
             limit,
             runs: VecDeque::new(),

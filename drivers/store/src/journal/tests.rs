@@ -125,7 +125,7 @@ fn a_block_can_be_loaded_before_it_is_durable() {
 fn torn_tail_is_dropped_and_appending_resumes() {
     let (records, files) = small();
     let [(name, bytes)] = files.as_slice() else { panic!("one segment") };
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = bitcraps_protocol::collections::SortedSet::new();
     for length in HEADER_BYTES..=bytes.len() {
         let directory = with_files(&[(name.clone(), bytes[..length].to_vec())]);
         let (found, mut journal) = recover(directory.path()).unwrap();
@@ -730,9 +730,9 @@ fn unindexed_blocks_are_found_by_scanning() {
     let (_, mut journal) = recover(&directory).unwrap();
     let mut sparse = Index::new();
     for height in [4, 8, 10] {
-        sparse.note(Height(height), journal.blocks.before(Height(height)).unwrap().1);
+        sparse.note(Height(height), journal.index.before(Height(height)).unwrap());
     }
-    journal.blocks = sparse;
+    journal.index = sparse;
     for height in 1..=10_u8 {
         let loaded = load(&mut journal, u64::from(height)).unwrap();
         assert_eq!(loaded, Some(Bytes::copy_from_slice(&[height; 40])));

@@ -4,13 +4,13 @@
 //! The trial node has a throwaway key, since the identity may be sealed. It decodes the owner's
 //! votes but does not replay them, and it writes and sends nothing.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::{Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
@@ -43,9 +43,9 @@ pub(crate) struct Tail {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reached {
     pub(crate) header: Header,
-    pub(crate) validators: BTreeSet<PeerId>,
+    pub(crate) validators: SortedSet<PeerId>,
     /// The keys that have a game.
-    pub(crate) hosts: BTreeSet<PeerId>,
+    pub(crate) hosts: SortedSet<PeerId>,
     /// The keys that have an account, or are members of a game.
     pub(crate) players: Vec<PeerId>,
 }

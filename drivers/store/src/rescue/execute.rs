@@ -1,9 +1,9 @@
 //! Performs the writes of a [`Plan`], in its order. Callers hold the data directory's lock.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use bitcraps_api::user_text::line;
+use bitcraps_protocol::collections::SortedSet;
 
 use super::blocks::Source;
 use super::facts::{Effect, Occupant, Role, Unreadable};
@@ -157,7 +157,7 @@ pub(super) fn remove_file(path: &Path) -> Result<(), BackupError> {
 fn network_files(data_dir: &DataDir) -> Vec<&'static str> {
     let home = data_dir.directory();
     // The audit log is signed for its network, and no other can continue it.
-    let names: BTreeSet<_> = layout::names(Scope::Network).chain([AUDIT_DIRECTORY]).collect();
+    let names: SortedSet<_> = layout::names(Scope::Network).chain([AUDIT_DIRECTORY]).collect();
     let mut names = Vec::from_iter(names);
     names.retain(|name| home.join(name) != journal::directory(home) && home.join(name).exists());
     // While the genesis is there, another restore moves the rest.

@@ -1,9 +1,9 @@
 //! The results of an inspection. They are plain data, so that a plan cannot read anything else.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::time::BlockTime;
 
 use super::other_game::OtherGame;
@@ -28,7 +28,7 @@ pub(super) struct Facts {
     pub(super) occupant: Option<Occupant>,
     /// The directory's files that can be read, and those that exist but cannot.
     pub(super) files: Attachment,
-    pub(super) unreadable: BTreeMap<String, Unreadable>,
+    pub(super) unreadable: SortedMap<String, Unreadable>,
     /// The errors of the targets, earlier journals and copies that the other facts leave out.
     pub(super) uncompared: Vec<String>,
     pub(super) is_genesis_intact: bool,

@@ -1,9 +1,9 @@
 //! The small files in which one command leaves facts for the advice of later ones.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use bitcraps_api::endpoint::is_peer_address;
+use bitcraps_protocol::collections::SortedSet;
 
 use crate::backup::location;
 use crate::data_dir::layout::BACKUP_TARGET;
@@ -27,7 +27,7 @@ pub fn stored_addresses(data_dir: &DataDir) -> Vec<String> {
     let peers = [data_dir.peers(), data_dir.remembered_peers()].into_iter().flatten().flatten();
     // A gateway's token follows its address.
     let public = |address: String| address.split('?').next().unwrap_or_default().to_owned();
-    Vec::from_iter(peers.chain(validators).map(public).collect::<BTreeSet<_>>())
+    Vec::from_iter(peers.chain(validators).map(public).collect::<SortedSet<_>>())
 }
 
 /// Returns `place` in a form that does not depend on the working directory.

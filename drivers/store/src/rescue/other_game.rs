@@ -1,9 +1,8 @@
 //! Backups of another game than the data directory's, as after a `host` that preceded the restore.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::Restorer;
@@ -109,7 +108,7 @@ fn last_usable<'a>(
     backups: &'a [Backup],
     keypair: &Keypair,
 ) -> Option<&'a Backup> {
-    let mut catalogs = BTreeMap::new();
+    let mut catalogs = SortedMap::new();
     backups.iter().filter(|backup| backup.origin.peer == keypair.peer()).rfind(|backup| {
         let open = || Catalog::open_with_key(target, backup.origin, Some(keypair), backup.created);
         let catalog = catalogs.entry(backup.origin.network).or_insert_with(open).as_mut();

@@ -3,8 +3,9 @@
 //! The order of the writes makes a restore safe in a crash: a repetition completes it, and no state
 //! in between can start as a public game or pass for another node's directory.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 
 use super::facts::{Effect, Facts, GENESIS, Occupant, Options, Role, Unreadable};
 use super::state::{Privacy, Record};
@@ -18,13 +19,13 @@ pub(super) struct Plan {
     pub(super) writes: Vec<Write>,
     pub(super) restored: Restored,
     /// The files that are written or removed.
-    pub(super) changed: BTreeSet<String>,
+    pub(super) changed: SortedSet<String>,
     /// Whether the game comes from friends, and neither they nor a backup have its options.
     pub(super) lacks_options: bool,
     /// The unreadable files that stay where they are.
-    pub(super) unreadable: BTreeMap<String, Unreadable>,
+    pub(super) unreadable: SortedMap<String, Unreadable>,
     /// The files that exist after the writes so far.
-    present: BTreeSet<String>,
+    present: SortedSet<String>,
     /// Whether the directory is a game's after those writes.
     is_game: bool,
     /// Its record after them.

@@ -1,11 +1,10 @@
 //! `game restore` and `backup restore`: runs their stages, and describes the result. Callers hold
 //! the data directory's lock.
 
-use std::collections::BTreeSet;
-
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::time::BlockTime;
@@ -451,7 +450,7 @@ impl Run<'_> {
         let mut warnings: Vec<_> = self.absence.iter().cloned().chain(source_warnings).collect();
         warnings.extend(unread);
         if let Some(effect) = &restored.effect {
-            let faults: BTreeSet<_> = effect.faults.iter().collect();
+            let faults: SortedSet<_> = effect.faults.iter().collect();
             warnings.extend(faults.into_iter().map(|fault| Message::from(line(fault))));
             warnings.extend(effect.missing.warning().map(Message::from));
         }

@@ -3,9 +3,8 @@
 //! A data directory and each backup store it in the same way: the attached files of the [`layout`],
 //! of which `game-state` has the [`Record`].
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::wire::{Hash, encode};
 use serde::{Deserialize, Serialize};
@@ -45,7 +44,7 @@ pub(super) struct GameState {
     /// Whether its settings are of unknown age. They could be newer, and stricter, than any backup's.
     pub(super) keeps_settings: bool,
     /// The hashes of the spare keys that it has had beside its gap. One that is gone was deleted.
-    pub(super) known_keys: BTreeSet<String>,
+    pub(super) known_keys: SortedSet<String>,
     pub(super) files: Attachment,
 }
 
@@ -64,7 +63,7 @@ pub(super) struct Record {
     pub(super) restored: Option<Date>,
     pub(super) gap: Option<Gap>,
     pub(super) keeps_settings: bool,
-    pub(super) known_keys: BTreeSet<String>,
+    pub(super) known_keys: SortedSet<String>,
 }
 
 impl GameState {

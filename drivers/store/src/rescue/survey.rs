@@ -2,10 +2,10 @@
 //! journal has a problem, and a target that cannot be read does not stop it. It changes nothing.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::facts::{Facts, Journal, Survey, Vacancy};
@@ -214,7 +214,7 @@ impl Restorer<'_> {
         &self,
         origin: Origin,
     ) -> Result<Option<(String, Backup)>, BackupError> {
-        let mut by_height = BTreeMap::<_, Vec<_>>::new();
+        let mut by_height = SortedMap::<_, Vec<_>>::new();
         for target in self.named() {
             for backup in Catalog::open(target, origin, self.now)?.backups {
                 by_height.entry(backup.newest).or_default().push((target.place(), backup));

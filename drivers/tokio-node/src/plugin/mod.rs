@@ -3,7 +3,6 @@
 
 mod child;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -13,6 +12,7 @@ use bitcraps_host::Handle;
 use bitcraps_host::api::{EventId, Guest, Service};
 use bitcraps_host::config::{Plugin, Settings};
 use bitcraps_host::sys::clock::unix_ms;
+use bitcraps_protocol::collections::SortedSet;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -115,7 +115,7 @@ struct Supervisor {
     guest: Arc<Guest>,
     service: Arc<Service>,
     handle: Handle,
-    failing: Arc<Mutex<BTreeSet<String>>>,
+    failing: Arc<Mutex<SortedSet<String>>>,
     status: Arc<StatusReporter>,
 }
 

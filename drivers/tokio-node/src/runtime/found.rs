@@ -4,7 +4,6 @@
 //! Any node that answers at the configured addresses becomes a validator, so use this only on
 //! trusted networks, such as a private container network.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use bitcraps_host::config::Settings;
 use bitcraps_host::launch::LaunchError;
 use bitcraps_host::net::tcp::Limits;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::time::BlockTime;
@@ -108,7 +108,7 @@ async fn gather(founders: &[String]) -> Genesis {
 
 /// Returns the genesis that a majority has, or the one built from all cards.
 fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
-    let mut known = BTreeMap::<&str, usize>::new();
+    let mut known = SortedMap::<&str, usize>::new();
     for genesis in offers.iter().filter_map(|offer| offer.genesis.as_deref()) {
         *known.entry(genesis).or_default() += 1;
     }
@@ -118,7 +118,7 @@ fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
         return genesis.check().is_ok().then_some(genesis);
     }
     let cards = offers.iter().filter_map(|offer| offer.card.as_ref()?.parse().ok());
-    let cards: BTreeMap<_, _> =
+    let cards: SortedMap<_, _> =
         cards.map(|card: ValidatorCard| (card.address.peer.0, card)).collect();
     if cards.len() < founders {
         return None;

@@ -86,8 +86,9 @@ fn content_type(name: &str) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
     use std::path::Path;
+
+    use bitcraps_protocol::collections::SortedSet;
 
     use super::*;
 
@@ -96,8 +97,8 @@ mod tests {
     const PAGE_BYTES: usize = 1_075_000;
 
     /// Returns the relative paths of all files under `directory`.
-    fn names(directory: &Path) -> BTreeSet<String> {
-        let mut all = BTreeSet::new();
+    fn names(directory: &Path) -> SortedSet<String> {
+        let mut all = SortedSet::new();
         for entry in std::fs::read_dir(directory).unwrap().map(Result::unwrap) {
             let name = entry.file_name().into_string().unwrap();
             if entry.path().is_dir() {
@@ -122,7 +123,7 @@ mod tests {
     #[test]
     fn every_file_of_the_page_is_served_and_together_they_are_small() {
         let there = names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/page")).into_iter();
-        let served: BTreeSet<String> = FILES.iter().map(|file| file.name.to_owned()).collect();
+        let served: SortedSet<String> = FILES.iter().map(|file| file.name.to_owned()).collect();
         let missing: Vec<String> = there.filter(|name| !served.contains(name)).collect();
         assert!(missing.is_empty(), "add these to drivers/web/files.txt: {missing:?}");
         let loaded = FILES.iter().filter(|file| file.name != "licences.txt");

@@ -2,7 +2,6 @@
 //! host's tools for the holder of a host link. They accept only `POST` requests from the page's own
 //! origin.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,6 +10,7 @@ use bitcraps_api::{CauseCode, Code, RequestError, user_file};
 use bitcraps_host::api::route::WAIT;
 use bitcraps_host::api::{Answer, ApiRequest, Call, Caller, Service};
 use bitcraps_host::net::client::limit_key;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::wire::Hash;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -210,12 +210,12 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
 struct RateLimit {
     began: Instant,
     /// `None` stands for all addresses beyond [`MAX_SOURCES`].
-    counts: BTreeMap<Option<IpAddr>, u32>,
+    counts: SortedMap<Option<IpAddr>, u32>,
 }
 
 impl RateLimit {
     const fn new(now: Instant) -> Self {
-        Self { began: now, counts: BTreeMap::new() }
+        Self { began: now, counts: SortedMap::new() }
     }
 
     fn admit(&mut self, source: IpAddr, now: Instant) -> Result<(), RequestError> {

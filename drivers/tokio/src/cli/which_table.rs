@@ -1,12 +1,12 @@
 //! Finds the table that a command refers to: by number, by name, or by default.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::str::FromStr;
 
 use anyhow::bail;
 use bitcraps_api::{CauseCode, Code, RequestError, TableSummary, TableView};
 use bitcraps_host::api::table_named;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use super::args::TableNames;
@@ -35,9 +35,9 @@ pub(crate) async fn or_default(client: &Client, table: Option<u32>) -> anyhow::R
 pub(crate) async fn numbers(
     client: &Client,
     names: &[String],
-) -> anyhow::Result<BTreeMap<String, u32>> {
+) -> anyhow::Result<SortedMap<String, u32>> {
     let tables = client.tables().await?;
-    let mut numbers = BTreeMap::new();
+    let mut numbers = SortedMap::new();
     for name in names {
         let number = match name.as_str() {
             TableNames::DEFAULT => default(client, &tables).await?,

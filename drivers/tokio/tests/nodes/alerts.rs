@@ -2,13 +2,13 @@
 //! real validators. Without `prometheus` and `promtool` on the `PATH` this is left out, loudly, and
 //! without `faketime` the part about wrong clocks and old backups.
 
-use std::collections::BTreeSet;
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use bitcraps_api::OperationRequest;
+use bitcraps_protocol::collections::SortedSet;
 use serde_json::Value;
 
 use crate::cli::{BITCRAPS, answer};
@@ -91,7 +91,7 @@ fn alerts(prometheus: &Prometheus) -> Vec<(String, String)> {
 }
 
 /// The metrics in a query.
-fn metrics(query: &str) -> BTreeSet<String> {
+fn metrics(query: &str) -> SortedSet<String> {
     let words = query.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     words.filter(|word| word.starts_with("bitcraps_")).map(Into::into).collect()
 }

@@ -1,8 +1,7 @@
 //! The machine-readable causes of errors: in the API, in `--json`, and in the reference.
 
-use std::collections::BTreeSet;
-
 use bitcraps_api::{CauseCode, OperationRequest};
+use bitcraps_protocol::collections::SortedSet;
 use serde_json::{Value, json};
 
 use crate::api::Node;
@@ -76,7 +75,7 @@ fn reference_lists_every_cause() {
     let read = |path: &str| {
         std::fs::read_to_string(format!("{}/../../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
     };
-    let between = |text: &str, start: &str, end: char| -> BTreeSet<String> {
+    let between = |text: &str, start: &str, end: char| -> SortedSet<String> {
         text.split(start).skip(1).map(|rest| rest.split(end).next().unwrap().into()).collect()
     };
     let page = read("drivers/docs/reference/causes.md");

@@ -1,7 +1,6 @@
 //! Validators as processes of the real program over loopback TCP, set up with the real commands.
 //! The blocks and states that they report are compared at each height.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -10,6 +9,7 @@ use std::time::{Duration, Instant};
 use bitcraps_api::{
     Code, EventView, OperationRequest, SupplyView, TransactionState, TransactionView,
 };
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::process::Child;
@@ -324,8 +324,8 @@ pub(crate) struct Agreement(Arc<Mutex<Said>>);
 
 #[derive(Default)]
 struct Said {
-    blocks: BTreeMap<u64, (String, String)>,
-    states: BTreeMap<u64, (String, SupplyView)>,
+    blocks: SortedMap<u64, (String, String)>,
+    states: SortedMap<u64, (String, SupplyView)>,
     differences: Vec<String>,
 }
 
@@ -402,7 +402,7 @@ pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T
 /// Returns a free port below the ephemeral range, so that no outgoing connection takes it while its
 /// node is down.
 pub(crate) fn free_place() -> String {
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+    static GIVEN: Mutex<SortedSet<u16>> = Mutex::new(SortedSet::new());
     loop {
         let mut bytes = [0; 2];
         getrandom::fill(&mut bytes).unwrap();

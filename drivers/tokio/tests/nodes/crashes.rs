@@ -2,13 +2,13 @@
 //! their files. `cargo test-all` starts a sample of the states, and `.ci/long crashes` all.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::OperationRequest;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_store::Identity;
 use bitcraps_store::data_dir::layout;
@@ -64,7 +64,7 @@ struct Computer {
     promises: Vec<Promise>,
     payee: String,
     /// The paths of all states so far.
-    seen: BTreeSet<String>,
+    seen: SortedSet<String>,
     _parent: TempDir,
 }
 
@@ -82,7 +82,7 @@ impl Computer {
             nodes: vec![("host", owned(&[&host, host_options].concat()))],
             promises: vec![Promise::default()],
             payee: Identity::generate(ProofOfWork::DEFAULT_BITS).unwrap().address().to_string(),
-            seen: BTreeSet::new(),
+            seen: SortedSet::new(),
             _parent: parent,
         }
     }
@@ -244,7 +244,7 @@ impl Computer {
 struct Relocation {
     root: TempDir,
     old_root: String,
-    places: BTreeMap<String, String>,
+    places: SortedMap<String, String>,
 }
 
 impl Relocation {
@@ -450,7 +450,7 @@ async fn files_of_every_row_are_whole_and_durable() {
     computer.crashes();
 
     let rows = computer.seen.iter().filter_map(|path| layout::find(path.split_once('/')?.1));
-    let covered: BTreeSet<_> = rows.map(|row| row.names).collect();
+    let covered: SortedSet<_> = rows.map(|row| row.names).collect();
     let is_written = |names: &[&str]| names != ["night-rules-*.json"]; // Stored by 0.8.0.
     let missing = TABLE.iter().filter(|row| is_written(row.names) && !covered.contains(row.names));
     let missing: Vec<_> = missing.collect();

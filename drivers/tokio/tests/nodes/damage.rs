@@ -1,7 +1,6 @@
 //! `doctor` against a real start, for every file of real data directories and every kind of damage.
 //! The files are listed, not named, so that new ones are covered.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::Seek as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
@@ -9,6 +8,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use bitcraps_protocol::collections::SortedMap;
 use rustix::process::{Signal, geteuid};
 use serde_json::Value;
 use tokio::net::TcpSocket;
@@ -347,7 +347,7 @@ fn doctor_and_a_start_agree_on_healthy_and_damaged_data_directories() {
     assert!(light.stop(Signal::TERM).success());
 
     let (user, home) = (User::new(directory), directory.join("damaged"));
-    let (mut counts, mut disagreements) = (BTreeMap::<_, [u32; 2]>::new(), Vec::new());
+    let (mut counts, mut disagreements) = (SortedMap::<_, [u32; 2]>::new(), Vec::new());
     for Case { role, file, damage, donor } in sample(cases(&network, &other).into_iter(), 23) {
         copy(&network.home(role), &home);
         let path = home.join(&file);

@@ -2,10 +2,11 @@
 //! cite, the code and tests that the specification cites, and its list of hash contexts. Also
 //! checks that `bitcraps manual` leads to every page, searches, and shows the book.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 
 use crate::cli::blocking::{answer, json, run};
 
@@ -18,8 +19,8 @@ static ROOT: LazyLock<PathBuf> =
     LazyLock::new(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap());
 
 /// Every text file, by its canonical path.
-static FILES: LazyLock<BTreeMap<PathBuf, String>> = LazyLock::new(|| {
-    let mut files = BTreeMap::new();
+static FILES: LazyLock<SortedMap<PathBuf, String>> = LazyLock::new(|| {
+    let mut files = SortedMap::new();
     let mut pending: Vec<_> =
         SOURCES.iter().chain(&ROOT_FILES).map(|name| ROOT.join(name)).collect();
     while let Some(path) = pending.pop() {
@@ -127,7 +128,7 @@ fn links_and_anchors_resolve() {
 #[test]
 fn index_lists_every_page() {
     let index = ROOT.join("drivers/docs/README.md");
-    let listed: BTreeSet<_> =
+    let listed: SortedSet<_> =
         links(&FILES[&index]).into_iter().filter_map(|link| resolve(&index, link)).collect();
     for (page, _) in files("md") {
         let is_index = *page == index || page.ends_with("SUMMARY.md");

@@ -1,12 +1,12 @@
 //! Hands of a real table, played by two people over a real network, exported from either node and
 //! played again without one: every settlement must be the same, to the chip.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
 use bitcraps_api::{OperationRequest, TableView, TransactionState};
 use bitcraps_host::api::BANKROLL;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Rules, VigWhen};
 use bitcraps_tokio::api_client::ClientError;
 use serde_json::Value;
@@ -136,8 +136,8 @@ async fn an_exported_hand_is_settled_as_it_was_on_the_chain() {
     let answers = bitcraps(&bert.data_dir, &["hand", "play", "-"], &exported).await;
 
     // Sum each player's winnings over all hands, because each hand starts with a new bankroll.
-    let (mut won, mut purses) = (BTreeMap::<String, i128>::new(), BTreeMap::new());
-    let mut count = |purses: &mut BTreeMap<String, i128>| {
+    let (mut won, mut purses) = (SortedMap::<String, i128>::new(), SortedMap::new());
+    let mut count = |purses: &mut SortedMap<String, i128>| {
         for (player, purse) in std::mem::take(purses) {
             *won.entry(player).or_default() += purse - i128::from(BANKROLL.0);
         }
@@ -168,7 +168,7 @@ async fn an_exported_hand_is_settled_as_it_was_on_the_chain() {
     assert_eq!((rolls.len() as u64, &rolls), (ROLLS, &view.history));
 
     assert_eq!(last["point"], view.point.unwrap_or(0));
-    let mut up = BTreeMap::<String, BTreeMap<String, u64>>::new();
+    let mut up = SortedMap::<String, SortedMap<String, u64>>::new();
     for bet in &view.bets {
         up.entry(bet.player.clone()).or_default().insert(bet.bet.clone(), bet.amount);
     }
@@ -180,7 +180,7 @@ async fn an_exported_hand_is_settled_as_it_was_on_the_chain() {
         if let Some(standing) = last["players"].get(&account.peer) {
             assert_eq!(standing["up"], serde_json::json!(bets));
         } else {
-            assert_eq!(bets, BTreeMap::new());
+            assert_eq!(bets, SortedMap::new());
         }
     }
     cluster.agreement.holds();

@@ -2,10 +2,10 @@
 //! answers to each step. After a deliberate change of a rule, write the answers anew with
 //! `bitcraps hand play NAME.jsonl > NAME.answers`, and read the difference.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use bitcraps_practice::hands::play;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::odds::Odds;
 use bitcraps_protocol::craps::{Bet, Rules};
 
@@ -19,7 +19,7 @@ fn kind(key: &str) -> &str {
 fn every_session_is_played_as_a_dealer_would() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocol/tests/hands");
     let mut sessions = 0;
-    let mut settled = BTreeSet::new();
+    let mut settled = SortedSet::new();
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|extension| extension != "jsonl") {

@@ -1,7 +1,6 @@
 //! Attacks on nodes over real sockets, before and after the handshake. The attacker loses its link,
 //! the node survives with bounded memory, and no chips move.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,6 +10,7 @@ use bitcraps_host::sys::clock::Clock;
 use bitcraps_protocol::beacon::{CoinShare, DiceKeyId};
 use bitcraps_protocol::block::{Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, Nonce, Operation, SignedTransaction, Transaction};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{
     Certificate, Message, Notarization, Nullification, Request, Statement, Status, Vote,
 };
@@ -523,7 +523,7 @@ async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
         is_well(&cluster, member, before).await;
     }
     let links = member.client.status().await.unwrap().peers;
-    let validators: BTreeSet<_> = links.iter().filter_map(|peer| peer.validator).collect();
+    let validators: SortedSet<_> = links.iter().filter_map(|peer| peer.validator).collect();
     assert_eq!(validators.len(), 3);
     Guest::enter(member, &keypair(1)).await;
 }

@@ -1,9 +1,9 @@
 //! An idle `host` sleeps, and events still wake it in time. `benches/idle` measures it.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
+use bitcraps_protocol::collections::SortedMap;
 use tokio::process::Command;
 use tokio::time::sleep;
 
@@ -21,7 +21,7 @@ const WINDOWS: usize = 5;
 const MAX_QUIET_RATE: f64 = 11.0;
 
 /// Returns how often each thread of a process has gone to sleep.
-fn wake_ups(process: u32) -> BTreeMap<u32, u64> {
+fn wake_ups(process: u32) -> SortedMap<u32, u64> {
     let threads = fs::read_dir(format!("/proc/{process}/task")).unwrap();
     let counts = threads.filter_map(|thread| {
         let thread = thread.ok()?;

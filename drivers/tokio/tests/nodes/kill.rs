@@ -1,9 +1,9 @@
 //! SIGKILL while the dice fly: real processes, real sockets, real disks, players at every node.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_api::{OperationRequest, TableView};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;
@@ -165,7 +165,7 @@ async fn states(survivors: &[Client]) -> Option<Vec<(u64, String)>> {
     let mut states = Vec::new();
     for client in survivors {
         let status = client.status().await.unwrap();
-        let linked: BTreeSet<_> = status.peers.iter().filter_map(|peer| peer.validator).collect();
+        let linked: SortedSet<_> = status.peers.iter().filter_map(|peer| peer.validator).collect();
         if linked.len() > 1 || status.waiting_for.is_empty() {
             return None;
         }

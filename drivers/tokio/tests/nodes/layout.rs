@@ -1,9 +1,9 @@
 //! The table of a data directory's files agrees with the manual, the source and real nodes.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::Path;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_store::data_dir::layout;
 use bitcraps_store::data_dir::layout::{Rule, Saved, TABLE};
 use flate2::read::GzDecoder;
@@ -21,7 +21,7 @@ const ADVICE: &str = "add it to drivers/store/src/data_dir/layout.rs";
 #[test]
 fn manual_has_the_table() {
     let word = |is_so| if is_so { "yes" } else { "no" };
-    let mut expected = BTreeMap::new();
+    let mut expected = SortedMap::new();
     for row in TABLE {
         let [saved, winner] = match row.saved {
             Saved::No => ["no", ""],
@@ -90,7 +90,7 @@ fn assert_listed(home: &Path) {
 }
 
 /// Returns the contents of the files that backups must bring back.
-fn attached(home: &Path) -> BTreeMap<String, Vec<u8>> {
+fn attached(home: &Path) -> SortedMap<String, Vec<u8>> {
     assert_listed(home);
     let mut names = names_in(home);
     names.push("bots/1/identity".into());

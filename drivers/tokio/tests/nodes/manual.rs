@@ -6,7 +6,6 @@
 #[path = "../../../host/tests/shared/api_examples.rs"]
 mod api_examples;
 
-use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
@@ -14,6 +13,7 @@ use std::path::Path;
 use std::process::Command;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_store::Identity;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
@@ -43,7 +43,7 @@ const VARYING: [&str; 10] = [
 const STREAM_LINES: usize = 1000;
 
 /// The real values of the page's placeholders, such as `c863cb09…`.
-type Placeholders = BTreeMap<String, String>;
+type Placeholders = SortedMap<String, String>;
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]

@@ -1,6 +1,5 @@
 //! A network that has lost its quorum is continued by a successor, in real processes.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::process::Stdio;
 
@@ -10,6 +9,7 @@ use bitcraps_protocol::chain::{
     DiceSetup, Heir, Inheritance, Name, OwnBlock, StateEntry, Succession, SuccessionError,
     ValidatorCard,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::time::BlockTime;
@@ -65,7 +65,7 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     let voucher = ticket.voucher.unwrap();
     let balances = [CHIPS - 500, CHIPS + 7, CHIPS - 7, CHIPS, 500];
     let owners = peers.iter().copied().chain([voucher.address().peer]);
-    let expected: BTreeMap<PeerId, u64> = owners.zip(balances).collect();
+    let expected: SortedMap<PeerId, u64> = owners.zip(balances).collect();
 
     cluster.kill(2).await;
     cluster.kill(3).await;
@@ -82,7 +82,7 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     cluster.says(0, &[&found[..], &[file]].concat()).await;
     let mut honest = read(file);
     let inherited = heirs(&mut honest).iter().map(|heir| (heir.peer, heir.balance.0));
-    assert_eq!(inherited.collect::<BTreeMap<_, _>>(), expected);
+    assert_eq!(inherited.collect::<SortedMap<_, _>>(), expected);
     refuses_every_forgery(&honest, peers[0], peers[3]);
 
     let mut tampered = honest.clone();

@@ -7,7 +7,6 @@
 //! Pruning leaves one of an hour's backups after two days, and no backup needs another. So the
 //! schedules use their real interval only in nights, and in the days before a measurement.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -16,6 +15,7 @@ use std::time::{Duration, Instant};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Genesis, Operation, TableId, Transaction, ValidatorCard};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Rules};
 use bitcraps_protocol::event::{Action, Command, Event};
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
@@ -88,7 +88,7 @@ fn backups_of_a_year_stay_small_and_restore() {
         .unwrap_or_else(|| Host::found(&directory, unix_seconds() - (days + 1) * DAY));
     let first_day = host.seconds() / DAY + 1;
     assert!(first_day < days, "the host has already lived for {days} days");
-    let mut known: BTreeSet<_> = host.backups().map(|(path, _)| path).collect();
+    let mut known: SortedSet<_> = host.backups().map(|(path, _)| path).collect();
     let began = Instant::now();
     for day in first_day..=days {
         let is_before = |end: u64| (day..day + DENSE_DAYS).contains(&end);

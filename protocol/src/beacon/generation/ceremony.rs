@@ -22,7 +22,7 @@ pub(crate) fn index(number: usize) -> ValidatorIndex {
 }
 
 #[cfg(test)]
-pub(crate) fn set(numbers: &[usize]) -> BTreeSet<ValidatorIndex> {
+pub(crate) fn set(numbers: &[usize]) -> SortedSet<ValidatorIndex> {
     numbers.iter().copied().map(index).collect()
 }
 
@@ -38,17 +38,17 @@ pub(crate) enum Cheat {
 /// The DKG's view of a chain, with all participants.
 pub(crate) struct Ceremony {
     pub(crate) generation: Generation,
-    pub(crate) deals: BTreeMap<(u32, ValidatorIndex), Deal>,
+    pub(crate) deals: SortedMap<(u32, ValidatorIndex), Deal>,
     pub(crate) participants: Vec<Participant>,
     pub(crate) waiting: Vec<VerifiedRecord>,
-    pub(crate) shares: BTreeMap<(u32, ValidatorIndex), ShareSecret>,
-    pub(crate) keys: BTreeMap<u32, DiceKey>,
+    pub(crate) shares: SortedMap<(u32, ValidatorIndex), ShareSecret>,
+    pub(crate) keys: SortedMap<u32, DiceKey>,
     pub(crate) height: Height,
-    pub(crate) asleep: BTreeSet<ValidatorIndex>,
+    pub(crate) asleep: SortedSet<ValidatorIndex>,
     /// The cheating dealers and their victims, for every run in which they may deal.
-    pub(crate) cheats: BTreeMap<ValidatorIndex, (ValidatorIndex, Cheat)>,
+    pub(crate) cheats: SortedMap<ValidatorIndex, (ValidatorIndex, Cheat)>,
     /// Versions that rolls wait for.
-    pub(crate) rolling: BTreeSet<u32>,
+    pub(crate) rolling: SortedSet<u32>,
     /// The sum precomputed before the block that completes the key.
     pub(crate) sum: Option<Sum>,
 }
@@ -62,17 +62,17 @@ impl Ceremony {
         let members = List::new(members.collect()).unwrap();
         Self {
             generation: Generation::open(EPOCH, members, Height(0)),
-            deals: BTreeMap::new(),
+            deals: SortedMap::new(),
             participants: (0..n)
                 .map(|number| Participant::new(NETWORK, index(number), &keypair(number)))
                 .collect(),
             waiting: Vec::new(),
-            shares: BTreeMap::new(),
-            keys: BTreeMap::new(),
+            shares: SortedMap::new(),
+            keys: SortedMap::new(),
             height: Height(0),
-            asleep: BTreeSet::new(),
-            cheats: BTreeMap::new(),
-            rolling: BTreeSet::new(),
+            asleep: SortedSet::new(),
+            cheats: SortedMap::new(),
+            rolling: SortedSet::new(),
             sum: None,
         }
     }
@@ -85,7 +85,7 @@ impl Ceremony {
     pub(crate) fn check_record(
         &self,
         record: &VerifiedRecord,
-    ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
+    ) -> Result<SortedSet<ValidatorIndex>, InclusionError> {
         let deals = |version, dealer| self.deals.get(&(version, dealer));
         self.generation.check_record(NETWORK, record, &deals)
     }

@@ -22,7 +22,6 @@ mod sum;
 mod tests;
 mod timer;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -30,6 +29,7 @@ use serde::{Deserialize, Serialize};
 use super::key::{DiceKey, DiceKeyId};
 use super::sealing::SealingKey;
 use crate::block::{Height, ValidatorIndex};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::wire::{Hash, List};
 
@@ -65,16 +65,16 @@ pub struct Generation {
     pub stage: Stage,
     /// The members whose deals are ignored in this and all later runs of the epoch, because of a
     /// valid complaint. They remain members.
-    pub excluded: BTreeSet<ValidatorIndex>,
+    pub excluded: SortedSet<ValidatorIndex>,
     /// The run's deals, by their hashes. At most one for each member.
-    pub deals: BTreeMap<ValidatorIndex, Hash>,
+    pub deals: SortedMap<ValidatorIndex, Hash>,
     /// The members that attested in this run: once the key is complete, those with a usable share.
-    pub attested: BTreeSet<ValidatorIndex>,
+    pub attested: SortedSet<ValidatorIndex>,
     /// The dealers whose deals make up the key, once it is complete.
-    pub counted: BTreeSet<ValidatorIndex>,
+    pub counted: SortedSet<ValidatorIndex>,
     /// Earlier keys that pending rolls still need, with the dealers whose deals make them up. Each
     /// was retired for a different excluded dealer, so there are fewer of them than members.
-    pub retired: BTreeMap<u32, BTreeSet<ValidatorIndex>>,
+    pub retired: SortedMap<u32, SortedSet<ValidatorIndex>>,
 }
 
 /// A DKG member: a validator with the key to which its shares are encrypted.
@@ -115,7 +115,7 @@ pub enum Advance {
     /// The key is complete, and takes effect in the next block.
     Made(DiceKey),
     /// The run failed and the next one starts. Holds the dealers whose deals can be discarded.
-    Restarted(BTreeSet<ValidatorIndex>),
+    Restarted(SortedSet<ValidatorIndex>),
     /// This run's key is retired and the next run starts.
     Retired,
 }
@@ -173,11 +173,11 @@ impl Generation {
             version,
             members,
             stage: Stage::Exhausted,
-            excluded: BTreeSet::new(),
-            deals: BTreeMap::new(),
-            attested: BTreeSet::new(),
-            counted: BTreeSet::new(),
-            retired: BTreeMap::new(),
+            excluded: SortedSet::new(),
+            deals: SortedMap::new(),
+            attested: SortedSet::new(),
+            counted: SortedSet::new(),
+            retired: SortedMap::new(),
         };
         generation.begin(height);
         generation
@@ -298,15 +298,15 @@ impl Generation {
         network: NetworkId,
         record: &VerifiedRecord,
         deals: &Deals<'_>,
-    ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
+    ) -> Result<SortedSet<ValidatorIndex>, InclusionError> {
         self.expects(network, record)?;
         let Record { author, statement, .. } = record.record();
         let complaints = match statement {
-            Statement::Deal(_) => return Ok(BTreeSet::new()),
+            Statement::Deal(_) => return Ok(SortedSet::new()),
             Statement::Attest(attest) => &attest.complaints,
         };
         let member = self.member(*author).expect("a verified record is by a member");
-        let mut held = BTreeSet::new();
+        let mut held = SortedSet::new();
         let is_new = |complaint: &&Complaint| !self.excluded.contains(&complaint.dealer);
         for complaint in complaints.iter().filter(is_new) {
             let dealer = complaint.dealer;
@@ -394,7 +394,7 @@ impl Generation {
     pub fn forget(
         &mut self,
         is_waited_for: impl Fn(u32) -> bool,
-    ) -> BTreeMap<u32, BTreeSet<ValidatorIndex>> {
+    ) -> SortedMap<u32, SortedSet<ValidatorIndex>> {
         let (kept, forgotten) = core::mem::take(&mut self.retired)
             .into_iter()
             .partition(|(version, _)| is_waited_for(*version));

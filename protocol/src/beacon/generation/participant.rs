@@ -3,7 +3,6 @@
 //! deterministically, so a crash at any moment loses nothing.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::fmt;
 
 use curve25519_dalek::scalar::Scalar;
@@ -15,6 +14,7 @@ use super::{
 use crate::beacon::key::{DiceKeyId, ShareSecret};
 use crate::beacon::sealing::SealingSecret;
 use crate::block::ValidatorIndex;
+use crate::collections::{SortedMap, SortedSet};
 use crate::hooks;
 use crate::identity::{Keypair, NetworkId};
 use crate::wire::{Hash, List};
@@ -28,9 +28,9 @@ pub struct Participant {
     sealing: SealingSecret,
     /// The decrypted shares of the current run and of retired keys that are still needed, by
     /// version. Holds no more runs than [`Generation`] refers to.
-    opened: BTreeMap<u32, BTreeMap<ValidatorIndex, Opened>>,
+    opened: SortedMap<u32, SortedMap<ValidatorIndex, Opened>>,
     /// The key versions whose share has been returned.
-    done: BTreeSet<u32>,
+    done: SortedSet<u32>,
     /// Whether its deals derive their secrets from the members too.
     binds_members: bool,
 }
@@ -58,8 +58,8 @@ impl Participant {
             index,
             keypair: keypair.clone(),
             sealing: SealingSecret::of(keypair),
-            opened: BTreeMap::new(),
-            done: BTreeSet::new(),
+            opened: SortedMap::new(),
+            done: SortedSet::new(),
             binds_members: false,
         }
     }
@@ -183,7 +183,7 @@ impl Participant {
     }
 
     /// The sum of the decrypted shares, or `None` if one of them was invalid.
-    fn share(&self, version: u32, dealers: &BTreeSet<ValidatorIndex>) -> Option<ShareSecret> {
+    fn share(&self, version: u32, dealers: &SortedSet<ValidatorIndex>) -> Option<ShareSecret> {
         let opened = self.opened.get(&version)?;
         let mut sum = Zeroizing::new(Scalar::ZERO);
         for dealer in dealers {
@@ -194,7 +194,7 @@ impl Participant {
 }
 
 /// The completed keys, with the dealers whose deals make them up.
-fn made(generation: &Generation) -> impl Iterator<Item = (u32, &BTreeSet<ValidatorIndex>)> {
+fn made(generation: &Generation) -> impl Iterator<Item = (u32, &SortedSet<ValidatorIndex>)> {
     let present = generation.is_active().then_some((generation.version, &generation.counted));
     let retired = generation.retired.iter().map(|(version, dealers)| (*version, dealers));
     retired.chain(present)

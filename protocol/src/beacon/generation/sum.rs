@@ -1,7 +1,6 @@
 //! Incremental computation of the key from a run's deals. Summing a hundred deals takes tens of
 //! milliseconds, which should not delay the block that completes the run.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use curve25519_dalek::ristretto::RistrettoPoint;
@@ -11,6 +10,7 @@ use super::{Deal, Deals, Generation};
 use crate::beacon::key::DiceKey;
 use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
+use crate::collections::{SortedMap, SortedSet};
 use crate::hooks;
 use crate::wire::{Hash, List};
 
@@ -26,7 +26,7 @@ pub struct Sum {
     /// The commitments to the coefficients of the sum so far.
     coefficients: Vec<RistrettoPoint>,
     /// The dealers whose deals are still to be added.
-    left: BTreeSet<ValidatorIndex>,
+    left: SortedSet<ValidatorIndex>,
     /// The members' public keys computed so far.
     members: Vec<[u8; 32]>,
     /// The result once done; the inner `None` means that the key is invalid.
@@ -39,7 +39,7 @@ struct Summands {
     version: u32,
     threshold: u16,
     members: u16,
-    deals: BTreeMap<ValidatorIndex, Hash>,
+    deals: SortedMap<ValidatorIndex, Hash>,
 }
 
 impl Summands {

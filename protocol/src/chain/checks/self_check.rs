@@ -1,13 +1,12 @@
 //! Checks that every signature check is needed, counted, and will be handed out.
 
-use alloc::collections::BTreeSet;
-
 use super::{Checks, Stage};
+use crate::collections::SortedSet;
 use crate::self_check::{Checked, counted, ensure};
 
 impl Checks {
     pub(crate) fn self_check(&self) -> Checked {
-        let queued = BTreeSet::from_iter(&self.queue);
+        let queued = SortedSet::from_iter(&self.queue);
         let mut unfinished = 0;
         for (id, check) in &self.entries {
             let is_needed = match check.stage {

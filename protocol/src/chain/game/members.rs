@@ -1,11 +1,11 @@
 //! Nights, buy-ins and the list of members (`docs/games.md`, G1 to G7).
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 
 use super::{Game, GameRejection, Member, MovementKind, Net};
 use crate::chain::execute::Execution;
 use crate::chain::{Operation, Rejection, StateEntry, StateKey, TableId};
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::identity::{Address, PeerId};
 
@@ -32,7 +32,7 @@ impl Execution<'_> {
         }
         let started = self.slot.time;
         if self.game(host).is_err() {
-            let (members, others, bank) = (BTreeMap::new(), Net::default(), Net::default());
+            let (members, others, bank) = (SortedMap::new(), Net::default(), Net::default());
             let game =
                 Game { table, night: 0, started, buy_in, invitation: None, members, others, bank };
             self.writes.set(StateKey::Game(host), StateEntry::Game(Box::new(game)));

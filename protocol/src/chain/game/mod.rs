@@ -12,13 +12,12 @@ mod operation;
 mod rejection;
 mod standings;
 
-use alloc::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::execute::Execution;
 use super::state::{State, StateEntry, StateKey};
 use super::{Rejection, TableId};
+use crate::collections::SortedMap;
 use crate::craps::Chips;
 use crate::identity::{Address, PeerId};
 use crate::time::BlockTime;
@@ -49,7 +48,7 @@ pub struct Game {
     /// The latest invitation, even if it has expired or was revoked.
     pub invitation: Option<Invitation>,
     /// At most [`MEMBERS`] invited members and [`GUESTS`] guests.
-    pub members: BTreeMap<PeerId, Member>,
+    pub members: SortedMap<PeerId, Member>,
     /// The net winnings of all players who are not listed, including forgotten members.
     pub others: Net,
     /// The net winnings of the bank, without deposits and withdrawals.

@@ -1,12 +1,12 @@
 //! Accumulates each roll's results and ranks the members (`docs/games.md`, T1 to T4).
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use super::{GUESTS, Game, Member, Net};
 use crate::chain::TableId;
 use crate::chain::execute::Execution;
+use crate::collections::SortedMap;
 use crate::craps::{Chips, Settlement, Table};
 use crate::identity::PeerId;
 
@@ -52,7 +52,7 @@ pub struct Standing {
 impl Game {
     /// Ranks the members. `table` is the hosted table, if it is open.
     pub fn standings(&self, period: Period, table: Option<&Table>) -> Standings {
-        let mut stakes: BTreeMap<PeerId, Chips> = BTreeMap::new();
+        let mut stakes: SortedMap<PeerId, Chips> = SortedMap::new();
         for (player, _, stake) in table.into_iter().flat_map(Table::bets) {
             stakes.entry(PeerId(player.0)).or_default().0 += stake.0;
         }
@@ -126,7 +126,7 @@ impl Execution<'_> {
         let (Some(host), Some(entry)) = (self.host_at(table), self.writes.table(table)) else {
             return;
         };
-        let mut results: BTreeMap<PeerId, i128> = BTreeMap::new();
+        let mut results: SortedMap<PeerId, i128> = SortedMap::new();
         for bet in &settlement.resolved {
             *results.entry(PeerId(bet.player.0)).or_default() +=
                 bet.net(entry.table.rules(), settlement.point_before);

@@ -9,12 +9,12 @@
 
 mod encoding;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::merkle::RangeProof;
 use super::state::{State, StateEntry, StateKey};
 use super::tree::{DEPTH, Tree, bucket_of};
+use crate::collections::{SortedMap, SortedSet};
 use crate::wire::{Hash, List, encode};
 
 /// A slice ends with the entry that brings it to this size. Only the last slice of a bucket may be
@@ -51,10 +51,10 @@ pub struct Part {
 #[derive(Clone, Debug)]
 pub struct Assembly {
     root: Hash,
-    missing: BTreeSet<PartId>,
+    missing: SortedSet<PartId>,
     /// The number of entries received so far of missing buckets that arrive in slices.
-    received: BTreeMap<PartId, u32>,
-    entries: BTreeMap<StateKey, StateEntry>,
+    received: SortedMap<PartId, u32>,
+    entries: SortedMap<StateKey, StateEntry>,
 }
 
 /// The error returned for a part that does not belong to the state.
@@ -162,7 +162,7 @@ impl Part {
                 self.range.as_ref()?.root(start, leaves.map(|(_, leaf)| leaf).collect())?;
             return Some(Tree::root_above(bucket, &self.siblings, self.id.node()));
         }
-        let leaves: BTreeMap<StateKey, Hash> = leaves.collect();
+        let leaves: SortedMap<StateKey, Hash> = leaves.collect();
         let range = self.id.buckets();
         let is_sound = leaves.len() == self.entries.len()
             && leaves.keys().all(|key| range.contains(&bucket_of(key)));
@@ -276,8 +276,8 @@ impl Assembly {
         Self {
             root,
             missing: PartId::all(depth).collect(),
-            received: BTreeMap::new(),
-            entries: BTreeMap::new(),
+            received: SortedMap::new(),
+            entries: SortedMap::new(),
         }
     }
 

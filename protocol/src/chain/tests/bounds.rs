@@ -30,9 +30,9 @@ impl Bounded {
         net.players.push(validator(0));
         let genesis = net.genesis.state();
         let keys = (0..tree::BUCKETS).flat_map(|bucket| genesis.tree().keys(bucket));
-        let mut entries: BTreeMap<_, _> =
+        let mut entries: SortedMap<_, _> =
             keys.map(|key| (*key, genesis.entry(key).unwrap().clone())).collect();
-        let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
+        let (cards, marks) = (List::new(vec![card(0)]).unwrap(), SortedMap::new());
         let reconfiguration =
             Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
         entries.insert(

@@ -1,12 +1,12 @@
 //! A test chain that runs through epochs, with every validator's part in the dice keys.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 
 use super::*;
 use crate::beacon::generation::{
     Deal, Generation, Participant, Record, RunId, Statement as Said, Step,
 };
+use crate::collections::SortedSet;
 use crate::consensus::{self, Block, Justification, Statement, Vote};
 use crate::identity::Context;
 use crate::testing::{finalization, notarization};
@@ -26,11 +26,11 @@ const FOUNDERS: u8 = 4;
 struct Epochs {
     net: TestChain,
     view: View,
-    parts: BTreeMap<(Epoch, usize), Participant>,
+    parts: SortedMap<(Epoch, usize), Participant>,
     /// The identities that have ever broken the rules.
-    guilty: BTreeSet<PeerId>,
+    guilty: SortedSet<PeerId>,
     /// The members of every run of the key generation.
-    runs: BTreeMap<(Epoch, u32), Vec<PeerId>>,
+    runs: SortedMap<(Epoch, u32), Vec<PeerId>>,
     /// The end with which the epoch was opened, and the block that it stands on.
     opened_by: Option<(BlockHash, Decided)>,
 }
@@ -90,9 +90,9 @@ impl Epochs {
         Self {
             net: TestChain::of(genesis, founders, players),
             view: View(0),
-            parts: BTreeMap::new(),
-            guilty: BTreeSet::new(),
-            runs: BTreeMap::new(),
+            parts: SortedMap::new(),
+            guilty: SortedSet::new(),
+            runs: SortedMap::new(),
             opened_by: None,
         }
     }

@@ -33,7 +33,7 @@ fn a_full_mempool_makes_room_until_senders_have_equal_shares() {
     let mut net = full();
     let outcomes: Vec<_> =
         (1..=64).map(|it| submit(net.transfer(64, it, 0, 1), &mut net)).collect();
-    let evicted: BTreeSet<PeerId> = outcomes.iter().flatten().flatten().copied().collect();
+    let evicted: SortedSet<PeerId> = outcomes.iter().flatten().flatten().copied().collect();
     assert_eq!((evicted.len(), outcomes.last()), (63, Some(&Err(MempoolError::Full))));
     assert_eq!(net.chain.mempool_len(), TRANSACTIONS);
     for peer in evicted {

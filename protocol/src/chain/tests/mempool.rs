@@ -163,7 +163,7 @@ fn offers_cycle_through_all_pending_transactions() {
     }
     assert_eq!(offered[..5], offered[5..10]);
     assert_eq!(offered[..5], offered[10..]);
-    assert_eq!(offered[..5].iter().collect::<BTreeSet<_>>().len(), 5);
+    assert_eq!(offered[..5].iter().collect::<SortedSet<_>>().len(), 5);
     assert_eq!(net.chain.offer(100).len(), 5);
 }
 

@@ -1,6 +1,5 @@
 //! Tests of the chain without consensus.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -10,6 +9,7 @@ use super::model::*;
 use super::*;
 use crate::beacon::{CoinId, CoinProof, SealingSecret};
 use crate::block::{Header, Height, Parent, ValidatorIndex};
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{self, Chips, Round};
 use crate::identity::{Address, Epoch, Keypair, ProofOfWork};
 use crate::ledger::Account;
@@ -69,7 +69,7 @@ pub(crate) fn crowd(state: &State, accounts: u32) -> State {
 }
 
 fn with_accounts(genesis: &State, accounts: u32, peer: impl Fn(u32) -> PeerId) -> State {
-    let mut entries = BTreeMap::new();
+    let mut entries = SortedMap::new();
     for key in (0..tree::BUCKETS).flat_map(|bucket| genesis.tree().keys(bucket)) {
         entries.insert(*key, genesis.entry(key).unwrap().clone());
     }

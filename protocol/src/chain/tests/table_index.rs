@@ -24,7 +24,7 @@ pub(super) fn assert_matches_scan(chain: &Chain, block: &BlockHash) {
     let open: Vec<_> = ids.filter_map(|id| Some((id, overlay.table(id)?))).collect();
     assert_eq!(*overlay.table_ids(), *Vec::from_iter(open.iter().map(|(id, _)| *id)));
     for timer in Timer::ALL {
-        let scan: BTreeSet<_> =
+        let scan: SortedSet<_> =
             open.iter().filter_map(|(id, entry)| Some((timer.of(entry)?, *id))).collect();
         for from in scan.iter().flat_map(|(at, _)| [*at, at + 1]).chain([0]) {
             assert!(overlay.timers(timer, from).eq(scan.range((from, TableId(0))..).copied()));
@@ -46,7 +46,7 @@ fn chain_with_tables(count: u32) -> TestChain {
     let mut net = TestChain::new(4, 3);
     let (hash, slot) = net.chain.finalized();
     let all = net.state().entries_from(StateKey::Meta);
-    let mut entries: BTreeMap<_, _> = all.map(|(key, entry)| (*key, entry.clone())).collect();
+    let mut entries: SortedMap<_, _> = all.map(|(key, entry)| (*key, entry.clone())).collect();
     let Some(StateEntry::Meta(meta)) = entries.get_mut(&StateKey::Meta) else { panic!("no meta") };
     (meta.next_table, meta.open_tables) = (TableId(count + 1), count);
     meta.supply.0 += 110 * u64::from(count);

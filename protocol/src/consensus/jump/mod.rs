@@ -37,7 +37,6 @@ mod offers;
 mod policy;
 mod sole;
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::amnesia::Memory;
@@ -45,6 +44,7 @@ use super::branches::{MIN_JUMP, is_jump};
 use super::diagnosis::Finding;
 use super::{Certificate, Consensus, Entry, Notarization, Statement};
 use crate::block::View;
+use crate::collections::SortedMap;
 use crate::hooks::flaw;
 use crate::identity::PeerId;
 use crate::link::LinkId;
@@ -98,7 +98,7 @@ pub(super) struct Jump {
     made_at: Option<Time>,
     resumed_at: Time,
     /// The number of lost blocks that each peer has sent, and when the last one arrived.
-    fetched: BTreeMap<PeerId, u64>,
+    fetched: SortedMap<PeerId, u64>,
     fetched_at: Time,
 }
 
@@ -112,7 +112,7 @@ impl Jump {
             final_notarization: None,
             made_at: None,
             resumed_at: now,
-            fetched: BTreeMap::new(),
+            fetched: SortedMap::new(),
             fetched_at: now,
         }
     }

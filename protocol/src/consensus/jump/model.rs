@@ -4,12 +4,12 @@
 //! That covers all start orders, relays and replays. View 0 stands for all views before the jump,
 //! even views are targets, and an odd one follows its target's certificate. Blocks are left out.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::policy::{Offer, Stance, is_settled, reached_by};
 use crate::block::View;
+use crate::collections::SortedSet;
 
 const CLOCKS: [u8; 2] = [2, 4];
 
@@ -185,11 +185,11 @@ impl Model {
     }
 
     /// All reachable states, up to the order of the validators.
-    fn reachable(self) -> BTreeSet<Vec<Validator>> {
+    fn reachable(self) -> SortedSet<Vec<Validator>> {
         let restored = Validator { is_in_doubt: true, ..Validator::default() };
         let start = [vec![Validator::default(); self.intact], vec![restored; self.restored]];
         let mut pending = vec![start.concat()];
-        let mut seen = BTreeSet::from([start.concat()]);
+        let mut seen = SortedSet::from([start.concat()]);
         while let Some(all) = pending.pop() {
             for index in 0..all.len() {
                 for validator in self.steps(&all, index) {

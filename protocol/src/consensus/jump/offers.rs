@@ -1,7 +1,6 @@
 //! The exchange of offers to jump (`docs/going-back.md`, J2 and J4). An offer is a validator's
 //! [`ViewResponse`] to itself.
 
-use alloc::collections::BTreeMap;
 use core::cmp::Ordering;
 use core::mem;
 use core::time::Duration;
@@ -9,6 +8,7 @@ use core::time::Duration;
 use super::policy::Offer;
 use super::{MAX_TARGET, SPREAD};
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::consensus::branches::{MIN_JUMP, is_jump};
 use crate::consensus::{Consensus, Message, Output, Statement, Verified, ViewResponse, Vote};
 use crate::link::LinkId;
@@ -81,7 +81,7 @@ impl Received {
 
 /// The other validators' offers.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
+pub(super) struct Offers(SortedMap<ValidatorIndex, Received>);
 
 impl Offers {
     fn expire(&mut self, now: Time) {

@@ -12,13 +12,13 @@ mod turns;
 mod wanted;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
 use super::{Certificate, Consensus, Message, Output, Request, Status};
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
+use crate::collections::SortedMap;
 use crate::identity::{Epoch, PeerId};
 use crate::link::LinkId;
 use crate::link_map::LinkMap;
@@ -34,12 +34,12 @@ use wanted::Wanted;
 pub(super) struct Sync {
     links: LinkMap<Link>,
     /// Block requests that their link's [`Throttle`] delays, at most one per link.
-    delayed: BTreeMap<LinkId, (Time, Serving)>,
+    delayed: SortedMap<LinkId, (Time, Serving)>,
     /// The highest [`Link::rank`] assigned.
     last_rank: u64,
     /// Missing blocks that a certificate or a leader's vote refers to. At most
     /// [`wanted::WANTED`]; the least recently referenced is evicted.
-    wanted: BTreeMap<BlockHash, Wanted>,
+    wanted: SortedMap<BlockHash, Wanted>,
     /// Whether this node has a radio link, on which a duplicate block takes a long time.
     pub(super) has_radio: bool,
     /// The single outstanding request for finalized blocks.
@@ -142,9 +142,9 @@ impl Sync {
     pub(super) const fn new(now: Time) -> Self {
         Self {
             links: LinkMap::new(),
-            delayed: BTreeMap::new(),
+            delayed: SortedMap::new(),
             last_rank: 0,
-            wanted: BTreeMap::new(),
+            wanted: SortedMap::new(),
             has_radio: false,
             fetch: None,
             turns: Turns::new(),

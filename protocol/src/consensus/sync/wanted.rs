@@ -1,10 +1,10 @@
 //! Requests single blocks by their hashes, from one neighbour after another.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::block::{BlockHash, View};
+use crate::collections::SortedSet;
 use crate::consensus::{Block, Consensus, Message, Output, Request};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
@@ -22,7 +22,7 @@ pub(super) struct Wanted {
     /// The latest view that has needed it as an ancestor, and so has caused extra requests.
     urgent_in: Option<View>,
     /// Neighbours that requested it from this node, and are sent it when it arrives.
-    pub(super) asked_by: BTreeSet<LinkId>,
+    pub(super) asked_by: SortedSet<LinkId>,
 }
 
 /// Maximum number of missing blocks that are requested concurrently.
@@ -53,7 +53,7 @@ impl Consensus {
             }
             self.sync.wanted.remove(&victim);
         }
-        let (first, urgent_in, asked_by) = (None, None, BTreeSet::new());
+        let (first, urgent_in, asked_by) = (None, None, SortedSet::new());
         let wanted = Wanted { ask_at, tries: 0, named, first, urgent_in, asked_by };
         self.sync.wanted.insert(hash, wanted);
     }
@@ -140,7 +140,7 @@ impl Consensus {
     /// notarization, the others.
     fn signers_first(&self) -> Vec<LinkId> {
         let voters = self.highest.iter().flat_map(|tip| tip.votes()).map(|vote| vote.voter);
-        let signers: BTreeSet<PeerId> =
+        let signers: SortedSet<PeerId> =
             voters.filter_map(|voter| self.validators.peer(voter)).collect();
         let leader = self.validators.peer(self.validators.leader(self.view));
         let mut links: Vec<_> = self.sync.links.iter().map(|(id, link)| (*id, link.peer)).collect();

@@ -1,6 +1,5 @@
 //! Deferred verification of votes, compared with verifying each on arrival.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use proptest::prelude::*;
@@ -8,6 +7,7 @@ use proptest::prelude::*;
 use super::cluster::{key, machine, validators};
 use super::steps::{drain, notarize, nullify, vote};
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::consensus::{Consensus, Input, Message, Output, Statement, Vote, VoteSummary, Voters};
 use crate::identity::Signature;
 use crate::link::{Fault, LinkId};
@@ -134,7 +134,7 @@ fn deliveries() -> impl Strategy<Value = (usize, Vote)> {
     prop_oneof![6 => honest, 2 => signed, 1 => unsigned]
 }
 
-fn accused(outputs: Vec<Output>) -> BTreeSet<ValidatorIndex> {
+fn accused(outputs: Vec<Output>) -> SortedSet<ValidatorIndex> {
     let validator = |output| match output {
         Output::Accuse(evidence) => Some(evidence.validator()),
         _ => None,

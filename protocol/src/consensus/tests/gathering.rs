@@ -1,7 +1,6 @@
 //! Votes that the next leader gathers.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use core::ops::Range;
@@ -12,6 +11,7 @@ use proptest::prelude::*;
 use super::cluster::{ConsensusCluster, machine, messages, validators};
 use super::steps::drain;
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::consensus::{Aggregate, Input, Message, Output, Quorum, Statement};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
@@ -51,7 +51,7 @@ fn status_rotates_among_validators_and_always_reaches_players() {
         node.handle(Time::ZERO, Input::LinkUp { link: LinkId(index.into()), peer });
     }
     while node.poll().is_some() {}
-    let mut all = BTreeSet::new();
+    let mut all = SortedSet::new();
     for _ in 0..7 {
         node.spread_status();
         let told = core::iter::from_fn(|| node.poll()).map(|output| match output {

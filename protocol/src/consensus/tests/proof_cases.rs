@@ -1,9 +1,9 @@
 //! Evaluates the proof's table of cases on [`Ballot`]. `proof/interpreter.py` describes its notation.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::block::{ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::consensus::ballot::Ballot;
 use crate::consensus::branches::MIN_JUMP;
 use crate::consensus::{Statement, Vote};
@@ -62,7 +62,7 @@ fn ballot_after(history: &str) -> Ballot {
 
 #[test]
 fn the_ballot_agrees_with_the_guards_of_the_proof() {
-    let mut covered = BTreeSet::new();
+    let mut covered = SortedSet::new();
     for line in CASES.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let [history, step, broken] = line.split('|').collect::<Vec<_>>()[..] else {
             panic!("a case has three columns: {line}");

@@ -1,6 +1,5 @@
 //! One machine, step by step: given these inputs, it has exactly these outputs.
 
-use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -10,6 +9,7 @@ use bytes::Bytes;
 
 use super::cluster::{commitments, context, genesis, key, machine, validators};
 use crate::block::{BlockHash, Header, Height, ValidatorIndex, View};
+use crate::collections::SortedSet;
 use crate::consensus::{
     Block, Certificate, Config, Consensus, Decided, Demand, Entry, Evidence, Finalization, Input,
     JournalState, Justification, Message, Notarization, Nullification, Output, Proposal, Request,
@@ -436,7 +436,7 @@ fn rebroadcast_attempt_numbers_are_unique_across_views() {
     drain(&mut node);
     assert_eq!(node.view(), View(2));
     let finalize = vote(me, Statement::Finalize { view: View(1), block: hash });
-    let mut numbers = BTreeSet::new();
+    let mut numbers = SortedSet::new();
     let mut now = Time::ZERO;
     for view in 2..6 {
         for _ in 0..3 {

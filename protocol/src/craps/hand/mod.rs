@@ -6,7 +6,6 @@
 
 mod name;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt;
 use core::ops::RangeInclusive;
@@ -15,6 +14,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::table::Table;
 use super::{Bet, Chips, Dice, Moment, Number, Outcome, Player, Rules, Settlement, TableError};
+use crate::collections::{SortedMap, SortedSet};
 pub use name::{Name, NameError};
 
 /// A table and the bankrolls of its players.
@@ -23,7 +23,7 @@ pub struct Hand {
     table: Table,
     bankroll: Chips,
     /// The bankrolls of all who have played, at most [`Hand::MAX_PLAYERS`].
-    bankrolls: BTreeMap<Player, u128>,
+    bankrolls: SortedMap<Player, u128>,
 }
 
 /// Actions between two rolls, and then the roll.
@@ -114,12 +114,12 @@ pub struct StepResult {
     /// The bankroll of the unnamed player, without the bets.
     pub bankroll: u128,
     /// The unnamed player's bets that are up, and their stakes.
-    pub up: BTreeMap<Bet, Chips>,
+    pub up: SortedMap<Bet, Chips>,
     /// The bets that the dice decided.
     pub settled: Vec<Settled>,
     /// The named players who acted, had a bet decided, or have bets up.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub players: BTreeMap<Name, PlayerState>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub players: SortedMap<Name, PlayerState>,
 }
 
 /// The bankroll and the bets of a named player.
@@ -128,7 +128,7 @@ pub struct PlayerState {
     /// The chips that are not on bets.
     pub bankroll: u128,
     /// The bets that are up, and their stakes.
-    pub up: BTreeMap<Bet, Chips>,
+    pub up: SortedMap<Bet, Chips>,
 }
 
 /// A decided bet, serialised as a list.
@@ -295,7 +295,7 @@ impl Hand {
             return Err(TableError::TooManyChips);
         }
         let table = Table::open(rules, HOUSE, bank, Moment::default())?;
-        Ok(Self { table, bankroll, bankrolls: BTreeMap::new() })
+        Ok(Self { table, bankroll, bankrolls: SortedMap::new() })
     }
 
     /// The table at which it is played.
@@ -355,7 +355,7 @@ impl Hand {
     /// Plays a step. If any of its actions is invalid, none is applied.
     pub fn step(&mut self, step: &Step) -> Result<StepResult, ActionError> {
         let valid_actions = step.valid_actions()?;
-        let mut concerned = BTreeSet::new();
+        let mut concerned = SortedSet::new();
         let mut actions = Vec::new();
         for (action, valid) in step.actions.iter().zip(valid_actions) {
             let player = action.player.map_or(UNNAMED, Name::player);
@@ -490,7 +490,7 @@ impl Hand {
         self.bankrolls.get(&player).copied().unwrap_or(u128::from(self.bankroll.0))
     }
 
-    fn up(&self, player: Player) -> BTreeMap<Bet, Chips> {
+    fn up(&self, player: Player) -> SortedMap<Bet, Chips> {
         let own = self.table.bets().filter(|(owner, ..)| *owner == player);
         own.map(|(_, bet, stake)| (bet, stake)).collect()
     }

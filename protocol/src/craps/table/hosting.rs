@@ -3,7 +3,6 @@
 //! `upkeep` carries them out.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -12,6 +11,7 @@ use super::super::{Moment, Player, TableError};
 use super::presence::Presence;
 use super::upkeep::Timeouts;
 use super::{HandStage, Phase, Table};
+use crate::collections::SortedMap;
 use crate::wire::List;
 
 /// The stage of the hand, and the state of a hosted table. They share a field so that tables of
@@ -44,7 +44,7 @@ pub(super) struct Hosting {
     /// The last settlement, or the first bet on an empty layout.
     pub(super) played: Moment,
     /// One entry for each player who is seated and has not left.
-    pub(super) players: BTreeMap<Player, Presence>,
+    pub(super) players: SortedMap<Player, Presence>,
     removed: Listed,
     muted: Listed,
 }

@@ -13,7 +13,7 @@ mod seats;
 mod tests;
 mod upkeep;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -25,6 +25,7 @@ use super::settle::{self, Settlement};
 use super::terms::{Opens, Terms, Wager};
 use super::{Bet, Chips, Dice, Moment, Number, Player, Round, Rules, TableError};
 use crate::block::View;
+use crate::collections::SortedMap;
 use crate::time::BlockTime;
 use crate::wire::encode;
 
@@ -266,7 +267,7 @@ impl Table {
         self.open_next_round(dice, at);
 
         let drawn = self.settle_bank_requests();
-        let mut payouts: BTreeMap<Player, Chips> = BTreeMap::new();
+        let mut payouts: SortedMap<Player, Chips> = SortedMap::new();
         let mut paid = 0;
         let mut pay = |player, credited: u64| {
             if credited > 0 {

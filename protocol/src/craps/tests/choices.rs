@@ -1,13 +1,13 @@
 //! The table accepts exactly the bets that it offers.
 
-use std::collections::BTreeMap;
 use std::string::{String, ToString};
 
 use super::super::{BetChoice, Number, TableError, VigWhen};
 use super::{ANNA, BERT, Chips, Game, bet};
+use crate::collections::SortedMap;
 
 impl Game {
-    fn choices(&self, chips: u64) -> BTreeMap<String, Result<BetChoice, TableError>> {
+    fn choices(&self, chips: u64) -> SortedMap<String, Result<BetChoice, TableError>> {
         let choices = self.table.choices(ANNA, Chips(chips));
         choices.map(|(bet, choice)| (bet.to_string(), choice)).collect()
     }

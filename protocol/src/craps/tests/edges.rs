@@ -1,9 +1,9 @@
 //! Every published edge, row by row: `tests/data/craps-edges.csv` was computed by other means.
 
-use std::collections::BTreeMap;
 use std::vec;
 
 use super::*;
+use crate::collections::SortedMap;
 use crate::craps::odds::{Fraction, Odds, Offer};
 use crate::craps::{
     Bar, Field, Fire, HornNumber, Ladder, Number, PerNumber, Ratio, Repeat, Rounding, Sides,
@@ -255,7 +255,7 @@ fn multiples(variant: &str, dark: bool) -> PerNumber<Ratio> {
 
 #[test]
 fn every_published_edge_is_what_the_engine_plays_exactly() {
-    let mut known: BTreeMap<(String, String), Odds> = BTreeMap::new();
+    let mut known: SortedMap<(String, String), Odds> = SortedMap::new();
     let mut rows = 0;
     for line in PUBLISHED.lines().skip(1) {
         let [name, variant, over, under, basis, wins, pushes, rolls] =

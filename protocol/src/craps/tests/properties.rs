@@ -1,7 +1,6 @@
 //! Properties that hold whatever players do and whatever the dice show.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::vec;
 
 use proptest::prelude::*;
@@ -10,6 +9,7 @@ use proptest::test_runner::TestRunner;
 
 use super::*;
 use crate::choices::Choices;
+use crate::collections::SortedMap;
 use crate::craps::layout::Layout;
 use crate::craps::model::{Ask, PLAYERS, any_house, play};
 use crate::craps::reserve::Exposure;
@@ -88,7 +88,7 @@ proptest! {
         let one = play(&rules, bank, &asks, PLAYERS, |index| Player([index; 32]));
         let other = play(&rules, bank, &asks, PLAYERS, |index| Player([255 - index; 32]));
         let renamed = |player: &Player| Player(player.0.map(|byte| 255 - byte));
-        let expected: BTreeMap<Player, i128> =
+        let expected: SortedMap<Player, i128> =
             other.accounts.iter().map(|(player, chips)| (renamed(player), *chips)).collect();
         prop_assert_eq!(one.accounts, expected);
         prop_assert_eq!(one.table.bank(), other.table.bank());
@@ -145,7 +145,7 @@ fn least_bank(rules: &Rules, point: Option<Number>, layout: &Layout) -> Option<u
     let outcomes = Faces::ALL.map(|faces| dice(faces.get().0, faces.get().1));
     type State = (Option<Number>, Layout);
     let mut states: Vec<State> = vec![(point, layout.clone())];
-    let mut index: BTreeMap<Vec<u8>, usize> = [(encode(&states[0]), 0)].into();
+    let mut index: SortedMap<Vec<u8>, usize> = [(encode(&states[0]), 0)].into();
     let mut steps: Vec<Vec<(usize, i128)>> = vec![];
     while steps.len() < states.len() {
         if states.len() > STATES {

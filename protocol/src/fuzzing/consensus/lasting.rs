@@ -2,7 +2,6 @@
 //! are timely. The bounds follow from `docs/consensus.md`, Liveness, and `docs/timeouts.md`.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::time::Duration;
@@ -10,6 +9,7 @@ use core::time::Duration;
 use super::{HOP, RECOVERY_TIMEOUT, TWIN, check_safety, forgery, network, play_faults};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::choices::{Choices, Decisions};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::cluster::{ConsensusCluster, validators};
 use crate::consensus::{Message, Statement, ValidatorSet};
 
@@ -56,7 +56,7 @@ struct Attack<'a> {
     /// The view in which they were last sent.
     attacked: Option<View>,
     /// The view of each block that has been proposed since the links became timely.
-    views: &'a RefCell<BTreeMap<BlockHash, View>>,
+    views: &'a RefCell<SortedMap<BlockHash, View>>,
 }
 
 /// Runs an attack from the start, or after the faults that the rest of the input chooses.
@@ -71,7 +71,7 @@ pub(super) fn run(bytes: &[u8]) {
     let withholds = rules.iter().any(|rule| matches!(rule.class, Class::Proposal | Class::Sync));
     let may_frame = has_faults || withholds;
 
-    let (choices, views) = (RefCell::new(choices), RefCell::new(BTreeMap::new()));
+    let (choices, views) = (RefCell::new(choices), RefCell::new(SortedMap::new()));
     let twins: &[usize] = if has_faults { &[TWIN] } else { &[] };
     let mut cluster = network(n, twins);
     cluster.hostile.insert(TWIN);
@@ -132,7 +132,7 @@ impl Attack<'_> {
         let max_failed = (n + (DOUBLINGS + 1) * (f + 1) + 2) as u64;
         let start = self.cluster.greatest_view();
         let (mut view, mut entered_at) = (start, self.cluster.now);
-        let mut finalized = BTreeSet::new();
+        let mut finalized = SortedSet::new();
         while finalized.len() < ROTATIONS * (n - 1) {
             self.hop();
             if self.cluster.greatest_view() == view {
@@ -158,7 +158,7 @@ impl Attack<'_> {
     }
 
     /// Returns the views of honest leaders whose block is final at an honest validator.
-    fn final_honest_views(&self) -> BTreeSet<View> {
+    fn final_honest_views(&self) -> SortedSet<View> {
         let chains = &self.cluster.decided[TWIN + 1..self.validators.len()];
         let longest = chains.iter().max_by_key(|chain| chain.len()).expect("some are honest");
         let views = self.views.borrow();

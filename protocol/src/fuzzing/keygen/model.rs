@@ -1,10 +1,9 @@
 //! A model of key generation, written from `docs/dice.md`, The dice key. It knows who cheats whom, and
 //! so needs no cryptography.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use crate::beacon::generation::{Generation, Record, Stage, Statement};
 use crate::block::{Height, ValidatorIndex};
+use crate::collections::{SortedMap, SortedSet};
 use crate::time::BlockTime;
 
 /// A step with K records ends after this many blocks, and one for each member.
@@ -15,7 +14,7 @@ const TIMER_MS: u64 = 5_000;
 pub(super) struct Model {
     members: usize,
     /// The victim of each cheating dealer.
-    victims: BTreeMap<ValidatorIndex, ValidatorIndex>,
+    victims: SortedMap<ValidatorIndex, ValidatorIndex>,
     /// The block in which the step began.
     began: Height,
     state: State,
@@ -28,11 +27,11 @@ struct State {
     step: Step,
     /// The expiry of the timer, while it runs.
     expiry: Option<BlockTime>,
-    dealers: BTreeSet<ValidatorIndex>,
-    attested: BTreeSet<ValidatorIndex>,
-    excluded: BTreeSet<ValidatorIndex>,
+    dealers: SortedSet<ValidatorIndex>,
+    attested: SortedSet<ValidatorIndex>,
+    excluded: SortedSet<ValidatorIndex>,
     /// The dealers whose deals make up the key.
-    counted: BTreeSet<ValidatorIndex>,
+    counted: SortedSet<ValidatorIndex>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,7 +44,7 @@ enum Step {
 
 impl Model {
     /// At most f dealers may cheat.
-    pub(super) fn new(members: usize, victims: BTreeMap<ValidatorIndex, ValidatorIndex>) -> Self {
+    pub(super) fn new(members: usize, victims: SortedMap<ValidatorIndex, ValidatorIndex>) -> Self {
         Self { members, victims, began: Height(0), state: State::default() }
     }
 

@@ -3,12 +3,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use crate::chain::{Genesis, PartId, State};
+use crate::collections::SortedMap;
 use crate::event::{Action, Event};
 use crate::identity::{Keypair, ProofOfWork};
 use crate::light::{
@@ -59,12 +60,12 @@ pub(crate) struct LightCluster {
     pub(crate) now: Time,
     genesis: Genesis,
     pub(crate) light: Node<Light>,
-    pub(crate) neighbours: BTreeMap<LinkId, Mesh>,
+    pub(crate) neighbours: SortedMap<LinkId, Mesh>,
     links: u64,
     /// The requests that it has sent, oldest first.
     pub(crate) asked: VecDeque<(LinkId, Request)>,
     /// The latest subscription at each neighbour, and the number of pushes for it.
-    pub(crate) subscriptions: BTreeMap<LinkId, (Subscription, u64)>,
+    pub(crate) subscriptions: SortedMap<LinkId, (Subscription, u64)>,
     /// The neighbours from which it has requested the network key.
     pub(crate) key_requests: Vec<LinkId>,
     /// Its outputs other than frames, until the caller takes them.
@@ -75,8 +76,8 @@ impl LightCluster {
     pub(crate) fn new(genesis: Genesis, kept: Option<Bytes>) -> Self {
         let light = light_node(genesis.clone(), kept, Time::ZERO);
         let (asked, said) = (VecDeque::new(), Vec::new());
-        let (neighbours, key_requests) = (BTreeMap::new(), Vec::new());
-        let (now, subscriptions) = (Time::ZERO, BTreeMap::new());
+        let (neighbours, key_requests) = (SortedMap::new(), Vec::new());
+        let (now, subscriptions) = (Time::ZERO, SortedMap::new());
         Self { now, genesis, light, neighbours, links: 0, asked, subscriptions, key_requests, said }
     }
 

@@ -6,7 +6,6 @@ mod pushes;
 mod steps;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,6 +17,7 @@ use bytes::Bytes;
 use crate::block::{Header, Height, View};
 use crate::chain::{Operation, State, StateKey, TableId};
 use crate::choices::{Choices, Decisions};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus;
 use crate::craps::{Chips, Round};
 use crate::event::{Action, LinkId, Notice};
@@ -53,21 +53,21 @@ struct Moment {
     header: Header,
     recent: Recent,
     state: State,
-    receipts: BTreeMap<(Round, Option<PeerId>), Result<Box<Receipt>, Unavailable>>,
+    receipts: SortedMap<(Round, Option<PeerId>), Result<Box<Receipt>, Unavailable>>,
 }
 
 /// Two chains with the same genesis. A quorum has signed only the first.
 struct History {
     net: Net,
     true_and_false: [Vec<Moment>; 2],
-    headers: BTreeSet<Hash>,
-    receipts: BTreeSet<Vec<u8>>,
+    headers: SortedSet<Hash>,
+    receipts: SortedSet<Vec<u8>>,
 }
 
 static HISTORY: LazyLock<History> = LazyLock::new(|| {
-    let mut headers = BTreeSet::new();
+    let mut headers = SortedSet::new();
     let (net, moments) = record(false, &mut headers);
-    let (_, forgeries) = record(true, &mut BTreeSet::new());
+    let (_, forgeries) = record(true, &mut SortedSet::new());
     let receipts = moments.iter().flat_map(|moment| moment.receipts.values().flatten());
     let receipts = receipts.map(|receipt| receipt.encode()).collect();
     History { net, true_and_false: [moments, forgeries], headers, receipts }
@@ -75,7 +75,7 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
 
 /// Builds a chain of two rolls, more blocks than fit in one response, and another roll. Only the
 /// hostile validators sign the false chain.
-fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
+fn record(is_false: bool, headers: &mut SortedSet<Hash>) -> (Net, Vec<Moment>) {
     let mut net = Net::new(4, "light");
     let signers = if is_false { HOSTILE } else { net.ledger.genesis.dice_threshold() };
     let (mut recent, mut known) = (Recent::default(), Height(0));
@@ -103,7 +103,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
         }
         let recent = follow(&net);
         let newest = recent.above(net.ledger.tip.slot.height).expect("every block is signed");
-        let mut receipts = BTreeMap::new();
+        let mut receipts = SortedMap::new();
         for round in rounds.iter().copied() {
             for player in [None, Some(PEERS[1]), Some(PEERS[2])] {
                 let material = net.rolls.material(TABLE, round);
@@ -167,15 +167,15 @@ struct Play {
     cluster: LightCluster,
     /// The index of the honest network's current state.
     newest: usize,
-    honest: BTreeSet<LinkId>,
-    waiting: BTreeMap<RequestId, PendingQuery>,
+    honest: SortedSet<LinkId>,
+    waiting: SortedMap<RequestId, PendingQuery>,
     /// The highest height that the light node has known.
     height: Height,
     /// The height of the newest pushed entries.
     pushed: Height,
     /// The subscribed table, and its rounds that were reported since the user chose it.
     table: Option<TableId>,
-    reported: BTreeSet<Round>,
+    reported: SortedSet<Round>,
     kept: Option<Bytes>,
     proven: Vec<Proven>,
 }
@@ -194,12 +194,12 @@ impl Play {
         Self {
             cluster: LightCluster::new(HISTORY.net.ledger.genesis.clone(), None),
             newest: 0,
-            honest: BTreeSet::new(),
-            waiting: BTreeMap::new(),
+            honest: SortedSet::new(),
+            waiting: SortedMap::new(),
             height: Height(0),
             pushed: Height(0),
             table: None,
-            reported: BTreeSet::new(),
+            reported: SortedSet::new(),
             kept: None,
             proven: Vec::new(),
         }

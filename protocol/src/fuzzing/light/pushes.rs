@@ -1,13 +1,13 @@
 //! The light node's subscription, and its neighbours' honest and forged pushes.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::{HISTORY, KINDS, Moment, PEERS, Play, any_moment, bend, changed, key, steps};
 use crate::block::Height;
 use crate::chain::{StateKey, TableId};
 use crate::choices::{Choices, Decisions};
+use crate::collections::SortedSet;
 use crate::craps::Round;
 use crate::event::LinkId;
 use crate::light::{EntryProof, Found, Proven, Push, PushMessage, Query, Request, Subscription};
@@ -69,7 +69,7 @@ impl Play {
         self.answer_all();
         self.check();
         let rounds = Self::moments()[self.newest].receipts.keys().map(|(round, _)| *round);
-        assert_eq!(self.reported, BTreeSet::from_iter(rounds), "the reported rolls");
+        assert_eq!(self.reported, SortedSet::from_iter(rounds), "the reported rolls");
     }
 
     /// Everything that was pushed is true, no entry is older than an earlier one, and each receipt is

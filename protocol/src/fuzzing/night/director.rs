@@ -1,12 +1,12 @@
 //! The fuzz target `director`: the host's program, in scenes that need not follow from its actions.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::{BRANCHES, ROLLS, random_inputs};
 use crate::chain::TableId;
 use crate::choices::Choices;
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::Rules;
 use crate::identity::PeerId;
 use crate::night::director::{Action, Director, Input, Member, Scene, Seat, Settings, Table};
@@ -27,11 +27,11 @@ struct Game {
     branch: usize,
     signed: Vec<Record>,
     /// The guests' dossiers.
-    kept: BTreeMap<NightId, Dossier>,
+    kept: SortedMap<NightId, Dossier>,
     /// Whether the host's node has those.
     is_linked: bool,
     /// The first round in which a player has had a stake up, by the night's start.
-    first_stakes: BTreeMap<(u64, PeerId), u64>,
+    first_stakes: SortedMap<(u64, PeerId), u64>,
 }
 
 /// The data of a backup.
@@ -40,7 +40,7 @@ struct Host {
     director: Director,
     scene: Scene,
     /// The branch of each roll, by table.
-    rolls: BTreeMap<u32, Vec<usize>>,
+    rolls: SortedMap<u32, Vec<usize>>,
 }
 
 /// Fuzzes the director. The input chooses changes of the scene, rolls, the host's choices, restarts
@@ -70,7 +70,7 @@ impl Game {
         let member = Member { is_player: true, takes_part: true, chips: 500, ..Member::default() };
         let members = (1..3).map(|index| (keypair(index).peer(), member)).collect();
         let scene = Scene { host: keypair(0).peer(), buy_in: 500, members, ..Scene::default() };
-        let mut host = Host { director: Director::default(), scene, rolls: BTreeMap::new() };
+        let mut host = Host { director: Director::default(), scene, rolls: SortedMap::new() };
         host.begin_night(1);
         host.director.start(options, host.scene.started_ms);
         let (signed, kept, first_stakes) = Default::default();
@@ -252,7 +252,7 @@ impl Host {
     }
 }
 
-fn toggle(keys: &mut BTreeSet<PeerId>, key: PeerId) {
+fn toggle(keys: &mut SortedSet<PeerId>, key: PeerId) {
     if !keys.remove(&key) {
         keys.insert(key);
     }

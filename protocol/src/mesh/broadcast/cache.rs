@@ -3,12 +3,12 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use super::message::{MessageId, Tree};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::mesh::{Lane, Serial};
 use crate::time::Time;
@@ -34,11 +34,11 @@ pub(super) struct Cache {
     most_bytes: usize,
     bytes: usize,
     /// Each message with its insertion sequence number ("turn").
-    messages: BTreeMap<MessageId, (u64, Cached)>,
-    turns: BTreeMap<u64, MessageId>,
+    messages: SortedMap<MessageId, (u64, Cached)>,
+    turns: SortedMap<u64, MessageId>,
     next_turn: u64,
     /// The series, number and turn of each message that can become obsolete.
-    serials: BTreeSet<(u8, u64, u64)>,
+    serials: SortedSet<(u8, u64, u64)>,
 }
 
 impl Cache {
@@ -46,10 +46,10 @@ impl Cache {
         Self {
             most_bytes,
             bytes: 0,
-            messages: BTreeMap::new(),
-            turns: BTreeMap::new(),
+            messages: SortedMap::new(),
+            turns: SortedMap::new(),
             next_turn: 0,
-            serials: BTreeSet::new(),
+            serials: SortedSet::new(),
         }
     }
 

@@ -3,12 +3,13 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
 use super::message::MessageId;
+use crate::collections::{SortedMap, SortedSet};
 use crate::link::LinkId;
 use crate::time::Time;
 
@@ -36,10 +37,10 @@ pub(in crate::mesh) const ANNOUNCED_BYTES: usize = FIRST_ANNOUNCED as usize * WA
 /// The missing messages, at most [`FIRST_ANNOUNCED`] for each link.
 #[derive(Clone, Debug)]
 pub(super) struct Missing {
-    messages: BTreeMap<MessageId, Wanted>,
-    due: BTreeSet<(Time, MessageId)>,
+    messages: SortedMap<MessageId, Wanted>,
+    due: SortedSet<(Time, MessageId)>,
     /// How many of them each link was the first to announce.
-    first: BTreeMap<LinkId, u16>,
+    first: SortedMap<LinkId, u16>,
     /// The smoothed delay between a message's announcement and its arrival over the tree.
     lateness: Duration,
 }
@@ -66,9 +67,9 @@ pub(super) struct Arrival {
 impl Missing {
     pub(super) const fn new() -> Self {
         Self {
-            messages: BTreeMap::new(),
-            due: BTreeSet::new(),
-            first: BTreeMap::new(),
+            messages: SortedMap::new(),
+            due: SortedSet::new(),
+            first: SortedMap::new(),
             lateness: Duration::ZERO,
         }
     }
@@ -125,9 +126,9 @@ impl Missing {
 
     /// The messages to request now, by link. Those without further holders are dropped until they
     /// are announced again.
-    pub(super) fn overdue(&mut self, now: Time) -> BTreeMap<LinkId, Vec<MessageId>> {
+    pub(super) fn overdue(&mut self, now: Time) -> SortedMap<LinkId, Vec<MessageId>> {
         let request_delay = self.request_delay();
-        let mut requests: BTreeMap<LinkId, Vec<MessageId>> = BTreeMap::new();
+        let mut requests: SortedMap<LinkId, Vec<MessageId>> = SortedMap::new();
         while let Some(&(due, id)) = self.due.first()
             && due <= now
         {
@@ -185,12 +186,12 @@ mod tests {
         missing.announced(at(0), LinkId(1), id(0));
         missing.announced(at(10), LinkId(2), id(0));
         missing.announced(at(10), LinkId(2), id(0));
-        assert_eq!(missing.overdue(at(149)), BTreeMap::new());
+        assert_eq!(missing.overdue(at(149)), SortedMap::new());
         assert_eq!(missing.deadline(), Some(at(150)));
-        assert_eq!(missing.overdue(at(150)), BTreeMap::from([(LinkId(1), vec![id(0)])]));
+        assert_eq!(missing.overdue(at(150)), SortedMap::from([(LinkId(1), vec![id(0)])]));
         assert_eq!(missing.deadline(), Some(at(450)));
-        assert_eq!(missing.overdue(at(450)), BTreeMap::from([(LinkId(2), vec![id(0)])]));
-        assert_eq!(missing.overdue(at(750)), BTreeMap::new());
+        assert_eq!(missing.overdue(at(450)), SortedMap::from([(LinkId(2), vec![id(0)])]));
+        assert_eq!(missing.overdue(at(750)), SortedMap::new());
         assert_eq!(missing.deadline(), None);
         assert!(missing.messages.is_empty() && missing.due.is_empty());
     }
@@ -204,7 +205,7 @@ mod tests {
         assert_eq!(missing.messages.len(), usize::from(FIRST_ANNOUNCED) + 1);
         missing.link_down(LinkId(1));
         let requests = missing.overdue(at(1000));
-        assert_eq!(requests, BTreeMap::from([(LinkId(2), vec![id(20_000)])]));
+        assert_eq!(requests, SortedMap::from([(LinkId(2), vec![id(20_000)])]));
         assert_eq!(missing.messages.len(), 1);
     }
 
@@ -215,11 +216,11 @@ mod tests {
             let start = number * 1000;
             missing.announced(at(start), LinkId(1), id(number));
             let requests = missing.overdue(at(start + 500));
-            assert_eq!(requests, BTreeMap::from([(LinkId(1), vec![id(number)])]));
+            assert_eq!(requests, SortedMap::from([(LinkId(1), vec![id(number)])]));
             if number % 2 == 0 {
                 missing.arrived(at(start + 600), LinkId(1), id(number));
             } else {
-                assert_eq!(missing.overdue(at(start + 900)), BTreeMap::new());
+                assert_eq!(missing.overdue(at(start + 900)), SortedMap::new());
             }
         }
     }

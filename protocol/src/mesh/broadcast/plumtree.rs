@@ -19,7 +19,7 @@ mod announcements;
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -30,6 +30,7 @@ use super::message::{Broadcast, Hops, MessageId, Tree, Trees};
 use super::missing::{Arrival, Missing};
 use super::sampling::{Subset, Validators};
 use super::seen::{Novelty, Seen};
+use crate::collections::SortedSet;
 use crate::hooks::{self, Hint};
 use crate::identity::PeerId;
 use crate::link::LinkId;
@@ -140,7 +141,7 @@ pub(in crate::mesh) struct Plumtree {
     discarded: VecDeque<(Time, MessageId)>,
     edges: LinkMap<Box<Edge>>,
     neighbourhoods: Neighbourhoods,
-    validators: BTreeSet<PeerId>,
+    validators: SortedSet<PeerId>,
     ordered_validators: Validators,
     /// The validators that this node has links to.
     linked: Subset,
@@ -194,7 +195,7 @@ impl Plumtree {
             discarded: VecDeque::new(),
             edges: LinkMap::new(),
             neighbourhoods: Neighbourhoods::new(),
-            validators: BTreeSet::new(),
+            validators: SortedSet::new(),
             ordered_validators: Validators::NONE,
             linked: Subset::NONE,
             latest: None,
@@ -263,7 +264,7 @@ impl Plumtree {
         crate::outputs::pop(&mut self.outputs)
     }
 
-    pub(in crate::mesh) fn set_validators(&mut self, validators: BTreeSet<PeerId>) {
+    pub(in crate::mesh) fn set_validators(&mut self, validators: SortedSet<PeerId>) {
         if validators == self.validators {
             return;
         }
@@ -354,7 +355,7 @@ impl Plumtree {
         }
         let recent =
             |cached: &Cached| now.since(cached.at) <= RECENT && cached.author != Some(edge.peer);
-        let digests: BTreeSet<MessageId> = self
+        let digests: SortedSet<MessageId> = self
             .cache
             .newest()
             .take(RECENT_MESSAGES)

@@ -7,9 +7,9 @@
 //! The sample is sized by the validators among those neighbours, less the f that may be faulty.
 //! Other peers do not count, because anybody can run many of them and keep silent.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::link::LinkId;
 use crate::mesh::neighbours::Neighbourhood;
@@ -34,7 +34,7 @@ pub(super) struct Subset([u64; VALIDATORS.div_ceil(64)]);
 impl Validators {
     pub(super) const NONE: Self = Self(Vec::new());
 
-    pub(super) fn of(peers: &BTreeSet<PeerId>) -> Self {
+    pub(super) fn of(peers: &SortedSet<PeerId>) -> Self {
         Self(peers.iter().take(VALIDATORS).copied().map(Shorthand::of).collect())
     }
 

@@ -4,12 +4,11 @@
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use core::mem;
 use core::time::Duration;
 
 use super::message::{BodyDigest, Hops, MessageId};
+use crate::collections::{Entry, SortedMap};
 use crate::mesh::Attempt;
 use crate::time::Time;
 
@@ -21,8 +20,8 @@ pub(super) struct Seen {
     /// can forge attempts. It grows by half each time, more slowly than the backoff of honest
     /// retransmissions.
     pause: Duration,
-    newer: BTreeMap<BodyDigest, Sight>,
-    older: BTreeMap<BodyDigest, Sight>,
+    newer: SortedMap<BodyDigest, Sight>,
+    older: SortedMap<BodyDigest, Sight>,
 }
 
 /// The upper bound on that interval.
@@ -58,7 +57,7 @@ pub(super) enum Novelty {
 
 impl Seen {
     pub(super) const fn new(generation: usize, pause: Duration) -> Self {
-        Self { generation, pause, newer: BTreeMap::new(), older: BTreeMap::new() }
+        Self { generation, pause, newer: SortedMap::new(), older: SortedMap::new() }
     }
 
     /// Records a message that arrived after `hops`.

@@ -1,11 +1,11 @@
 //! A simulated network with a delay of five milliseconds and some hostile relays, for tests and
 //! fuzzing.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::*;
 use crate::cluster::EventQueue;
+use crate::collections::{SortedMap, SortedSet};
 use crate::self_check::OpenLinks;
 pub(crate) use crate::testing::peer;
 use crate::testing::{WORK_BITS, address, keypair};
@@ -17,12 +17,12 @@ pub(crate) struct DirectCluster {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<DirectMessages>,
     /// The two nodes, and the link's id at both ends.
-    pub(crate) links: BTreeMap<(usize, usize), (LinkId, LinkId)>,
+    pub(crate) links: SortedMap<(usize, usize), (LinkId, LinkId)>,
     queue: EventQueue<(usize, Input)>,
     /// All relayed direct messages, with their sender and receiver.
     pub(crate) carried: Vec<(usize, usize, DirectMessage)>,
     /// Nodes that relay nothing.
-    pub(crate) black_holes: BTreeSet<usize>,
+    pub(crate) black_holes: SortedSet<usize>,
     pub(crate) delivered: Vec<(usize, PeerId, Vec<u8>)>,
     pub(crate) ends: Vec<(usize, MessageId, bool)>,
     pub(crate) faults: Vec<(usize, Fault)>,
@@ -49,10 +49,10 @@ impl DirectCluster {
         let mut cluster = Self {
             now: Time::ZERO,
             nodes: (0..size).map(|index| node(index, 0, 1_000_000)).collect(),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             queue: EventQueue::default(),
             carried: Vec::new(),
-            black_holes: BTreeSet::new(),
+            black_holes: SortedSet::new(),
             delivered: Vec::new(),
             ends: Vec::new(),
             faults: Vec::new(),

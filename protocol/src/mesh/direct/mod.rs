@@ -24,11 +24,14 @@ mod self_check;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use self::conversation::{Secret, Side};
+
+use crate::collections::{SortedMap, SortedSet};
+
 pub use self::correspondent::MessageId;
 use self::correspondent::{Correspondent, Inner, Message};
 use self::envelope::{Content, Envelope, Spread};
@@ -120,11 +123,11 @@ pub(crate) struct DirectMessages {
     context: Context,
     rng: Rng,
     /// The established links and their peers; the mesh limits their number.
-    links: BTreeMap<LinkId, PeerId>,
+    links: SortedMap<LinkId, PeerId>,
     authors: Authors,
     floods: Buckets<LinkId>,
     forwards: Buckets<LinkId>,
-    correspondents: BTreeMap<PeerId, Correspondent>,
+    correspondents: SortedMap<PeerId, Correspondent>,
     /// The number of this node's next message, once the wall clock is known.
     next_number: Option<u64>,
     /// Mirrors the rate limit that relays apply to this node.
@@ -146,11 +149,11 @@ impl DirectMessages {
             context: Context { network: own.network, epoch: Epoch(0) },
             own,
             rng,
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             authors: Authors::new(PER_AUTHOR),
             floods: Buckets::new(FLOODS_PER_LINK, LINKS),
             forwards: Buckets::new(FORWARDS_PER_LINK, LINKS),
-            correspondents: BTreeMap::new(),
+            correspondents: SortedMap::new(),
             next_number: None,
             budget: Bucket::new(now, PER_AUTHOR),
             outputs: VecDeque::new(),
@@ -295,7 +298,7 @@ impl DirectMessages {
                 let author = direct_message.envelope.from.peer;
                 let giver = from.and_then(|link| self.links.get(&link)).copied();
                 // Each peer gets one copy, even if it has several links.
-                let mut told: BTreeSet<PeerId> = giver.into_iter().chain([author]).collect();
+                let mut told: SortedSet<PeerId> = giver.into_iter().chain([author]).collect();
                 for (&link, peer) in self.links.iter().rev() {
                     if told.insert(*peer) {
                         send(link, direct_message.clone());

@@ -1,9 +1,9 @@
 //! Detects silent validators, so that they are dialled directly. They may be in another cluster of
 //! nodes whose active views are full, or behind relays that drop everything.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::time::Time;
 use crate::wire::limits::VALIDATORS;
@@ -25,7 +25,7 @@ const MOST_FOUND: Duration = Duration::from_secs(900);
 #[derive(Clone, Debug)]
 pub(super) struct Absentees {
     own: PeerId,
-    validators: BTreeMap<PeerId, Validator>,
+    validators: SortedMap<PeerId, Validator>,
     /// When one of the others was last heard.
     latest: Time,
     /// The validator being searched for, and the end of that search.
@@ -43,11 +43,11 @@ struct Validator {
 
 impl Absentees {
     pub(super) const fn new(own: PeerId) -> Self {
-        Self { own, validators: BTreeMap::new(), latest: Time::ZERO, sought: None }
+        Self { own, validators: SortedMap::new(), latest: Time::ZERO, sought: None }
     }
 
     /// Sets the validators. New ones start as just heard.
-    pub(super) fn elect(&mut self, now: Time, peers: BTreeSet<PeerId>) {
+    pub(super) fn elect(&mut self, now: Time, peers: SortedSet<PeerId>) {
         let fresh = Validator { heard: now, found: 0, rests_until: now };
         let known = |peer| (peer, self.validators.get(&peer).copied().unwrap_or(fresh));
         self.validators = peers.into_iter().take(VALIDATORS).map(known).collect();

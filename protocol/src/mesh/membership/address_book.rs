@@ -3,11 +3,11 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Contact;
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::link::{CloseReason, Endpoint, LinkId};
 use crate::rng::Rng;
@@ -78,15 +78,15 @@ pub(super) enum Reach {
 /// first.
 #[derive(Clone, Debug)]
 pub(super) struct AddressBook {
-    entries: BTreeMap<Endpoint, Entry>,
+    entries: SortedMap<Endpoint, Entry>,
     /// Peers with the short backoff; see [`LONGEST_OF_VALIDATORS`].
-    urgent: BTreeSet<PeerId>,
-    validators: BTreeSet<PeerId>,
+    urgent: SortedSet<PeerId>,
+    validators: SortedSet<PeerId>,
     reach: Reach,
     /// When `reach` last changed.
     reach_since: Time,
     /// Transports on which dials are expensive.
-    radios: BTreeSet<u8>,
+    radios: SortedSet<u8>,
 }
 
 #[derive(Clone, Debug)]
@@ -141,16 +141,16 @@ enum State {
 impl AddressBook {
     pub(super) const fn new() -> Self {
         Self {
-            entries: BTreeMap::new(),
-            urgent: BTreeSet::new(),
-            validators: BTreeSet::new(),
+            entries: SortedMap::new(),
+            urgent: SortedSet::new(),
+            validators: SortedSet::new(),
             reach: Reach::Validator,
             reach_since: Time::ZERO,
-            radios: BTreeSet::new(),
+            radios: SortedSet::new(),
         }
     }
 
-    pub(super) fn set_validators(&mut self, peers: BTreeSet<PeerId>) {
+    pub(super) fn set_validators(&mut self, peers: SortedSet<PeerId>) {
         self.validators = peers;
     }
 
@@ -178,7 +178,7 @@ impl AddressBook {
     }
 
     /// Uses the short backoff for these peers, none of which refuses this node for lack of room.
-    pub(super) fn hurry(&mut self, peers: BTreeSet<PeerId>) {
+    pub(super) fn hurry(&mut self, peers: SortedSet<PeerId>) {
         self.urgent = peers;
     }
 
@@ -638,7 +638,7 @@ mod tests {
     fn a_validator_is_dialled_again_within_two_seconds_unless_over_a_radio() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         let (now, peer) = (Time::ZERO, PeerId([1; 32]));
-        book.hurry(BTreeSet::from([peer]));
+        book.hurry(SortedSet::from([peer]));
         let mut after = |transport: u8, radio: bool| {
             let entry = Endpoint { transport, ..endpoint(0) };
             if radio {
@@ -669,7 +669,7 @@ mod tests {
     /// A guest's book with the host's endpoint, to which it has dialled in vain.
     fn without_host(at: &Endpoint, reach: Reach, is_own: bool, rng: &mut Rng) -> AddressBook {
         let (mut book, now, host) = (AddressBook::new(), Time::ZERO, PeerId([1; 32]));
-        book.set_validators(BTreeSet::from([host]));
+        book.set_validators(SortedSet::from([host]));
         book.set_reach(now, reach);
         book.heard(now, at.clone(), host, rng);
         if is_own {

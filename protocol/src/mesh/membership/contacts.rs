@@ -1,12 +1,12 @@
 //! Spreads contacts: introductions, samples of the address book, and announcements of new nodes.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::{
     Contact, ENDPOINT_BYTES, EXCHANGE, Membership, MembershipMessage, Neighbour, OWN_ENDPOINTS,
     Output, REACHABLE, SAMPLE,
 };
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::link::{Endpoint, LinkId};
 use crate::time::Time;
@@ -248,7 +248,7 @@ impl Membership {
         let near = self.neighbours.values();
         let near = near
             .flat_map(|neighbour| neighbour.reachable.iter().map(|place| (neighbour.peer, place)));
-        let all: BTreeSet<(PeerId, &Endpoint)> = known.chain(near).collect();
+        let all: SortedSet<(PeerId, &Endpoint)> = known.chain(near).collect();
         let mut all: Vec<Candidate<'_>> = all
             .into_iter()
             .filter(|(peer, place)| Some(*peer) != receiver && place.transport != Endpoint::PAGE)

@@ -1,11 +1,11 @@
 //! Schedules dials to the endpoints in the address book.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::address_book::Entry;
 use super::{Membership, Output};
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::time::Time;
@@ -37,7 +37,7 @@ impl Membership {
                 .values()
                 .any(|neighbour| neighbour.peer == peer && !neighbour.is_stalled)
         };
-        let stalled: BTreeSet<PeerId> =
+        let stalled: SortedSet<PeerId> =
             stalled.map(|neighbour| neighbour.peer).filter(|peer| !works(*peer)).collect();
         let peers = self.peers() - stalled.len();
         let needs_links = self.needs_link();

@@ -22,14 +22,16 @@ mod self_check;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::btree_map::Entry;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use absentees::Absentees;
+
+use crate::collections::{Entry, SortedMap, SortedSet};
+
 pub(super) use address_book::ADDRESS_BOOK_BYTES;
 pub(super) use address_book::Ending;
 use address_book::{AddressBook, Reach, Released};
@@ -120,7 +122,7 @@ pub(super) enum Input {
     /// A dial failed.
     DialFailed { endpoint: Endpoint },
     /// The current validators.
-    Validators { peers: BTreeSet<PeerId> },
+    Validators { peers: SortedSet<PeerId> },
     /// This link was the first to deliver a valid message of this author.
     Heard { link: LinkId, author: PeerId },
     /// The deadline has passed.
@@ -153,9 +155,9 @@ pub(super) struct Membership {
     absentees: Absentees,
     neighbours: LinkMap<Neighbour>,
     /// The links to light nodes, with their rate limits. They may only request contacts.
-    clients: BTreeMap<LinkId, Bucket>,
+    clients: SortedMap<LinkId, Bucket>,
     /// How many of the neighbours' links lead to each peer.
-    linked: BTreeMap<PeerId, usize>,
+    linked: SortedMap<PeerId, usize>,
     /// The `needs_link` flag last sent to neighbours.
     told_need: bool,
     /// Whether this node has room for links to all validators, and for its reserved link.
@@ -201,8 +203,8 @@ impl Membership {
             reachable: Vec::new(),
             absentees: Absentees::new(own),
             neighbours: LinkMap::new(),
-            clients: BTreeMap::new(),
-            linked: BTreeMap::new(),
+            clients: SortedMap::new(),
+            linked: SortedMap::new(),
             told_need: true,
             has_room_for_all: false,
             refuse_at: None,
@@ -276,7 +278,7 @@ impl Membership {
                 self.has_room_for_all = is_one
                     && peers.len() + usize::from(self.links_most >= RESERVES_FROM)
                         <= self.links_most + 1;
-                let hurry = if self.has_room_for_all { peers.clone() } else { BTreeSet::new() };
+                let hurry = if self.has_room_for_all { peers.clone() } else { SortedSet::new() };
                 self.book.hurry(hurry);
                 self.book.set_validators(peers.clone());
                 self.absentees.elect(now, peers);

@@ -1,11 +1,11 @@
 //! Checks the neighbours against the mesh's links, and the limit on peers.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Membership, Neighbour};
+use crate::collections::SortedSet;
 use crate::link::LinkId;
 use crate::link_map::LinkMap;
 use crate::mesh::Rate;
@@ -21,7 +21,7 @@ impl Membership {
         &self,
         now: Time,
         links: &LinkMap<Box<Link>>,
-        clients: &BTreeSet<LinkId>,
+        clients: &SortedSet<LinkId>,
     ) -> Checked {
         let peers =
             links.iter().filter(|(id, link)| link.peer().is_some() && !clients.contains(id));
@@ -68,7 +68,7 @@ impl Membership {
             return Ok(());
         }
         let admitted = self.neighbours.values().filter(|neighbour| neighbour.probation.is_none());
-        let admitted = BTreeSet::from_iter(admitted.map(|neighbour| neighbour.peer));
+        let admitted = SortedSet::from_iter(admitted.map(|neighbour| neighbour.peer));
         at_most("peers that are not on probation", admitted.len(), self.links_most)
     }
 }

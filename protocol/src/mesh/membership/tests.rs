@@ -26,10 +26,10 @@ struct Guest {
     now: Time,
     membership: Membership,
     /// The node that runs at each address.
-    running: BTreeMap<u8, u8>,
+    running: SortedMap<u8, u8>,
     /// The nodes and addresses that each node responds with.
-    reports: BTreeMap<u8, Vec<(u8, u8)>>,
-    links: BTreeMap<LinkId, u8>,
+    reports: SortedMap<u8, Vec<(u8, u8)>>,
+    links: SortedMap<LinkId, u8>,
     next_link: u64,
     timeouts: VecDeque<(Time, Endpoint)>,
 }
@@ -46,7 +46,7 @@ impl Guest {
             membership,
             running: (0..nodes).zip(0..nodes).collect(),
             reports: reports.collect(),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             next_link: 0,
             timeouts: VecDeque::new(),
         };
@@ -91,7 +91,7 @@ impl Guest {
             }
             self.handle(Input::Tick);
         }
-        BTreeSet::from_iter(self.links.values().copied()).into_iter().collect()
+        SortedSet::from_iter(self.links.values().copied()).into_iter().collect()
     }
 
     fn execute(&mut self, output: Output) {

@@ -1,7 +1,7 @@
 //! Hundreds of meshes with network delay. Links are in the clear, so that their traffic can be
 //! counted.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -9,6 +9,7 @@ use std::string::ToString;
 
 use bytes::Bytes;
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::{Address, Keypair, PeerId, ProofOfWork};
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::broadcast::{Hops, MessageId, Tree};
@@ -36,7 +37,7 @@ pub(super) enum Conduct {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fate {
     /// The hops after which it first reached each node.
-    pub(super) reached: BTreeMap<usize, u32>,
+    pub(super) reached: SortedMap<usize, u32>,
     /// How often it was pushed.
     pub(super) pushes: u64,
 }
@@ -65,11 +66,11 @@ pub(super) struct Crowd {
     keys: Vec<Keypair>,
     config: Config,
     rng: Rng,
-    opposite: BTreeMap<End, End>,
+    opposite: SortedMap<End, End>,
     /// When the newest frame to an end of a stream arrives.
-    newest: BTreeMap<End, Time>,
-    queue: BTreeMap<(Time, u64), Step>,
-    wakes: BTreeSet<(Time, usize)>,
+    newest: SortedMap<End, Time>,
+    queue: SortedMap<(Time, u64), Step>,
+    wakes: SortedSet<(Time, usize)>,
     wake: Vec<Option<Time>>,
     steps: u64,
     next_link: u64,
@@ -95,10 +96,10 @@ impl Crowd {
             keys,
             config,
             rng,
-            opposite: BTreeMap::new(),
-            newest: BTreeMap::new(),
-            queue: BTreeMap::new(),
-            wakes: BTreeSet::new(),
+            opposite: SortedMap::new(),
+            newest: SortedMap::new(),
+            queue: SortedMap::new(),
+            wakes: SortedSet::new(),
             wake: vec![None; nodes],
             steps: 0,
             next_link: 0,
@@ -171,8 +172,8 @@ impl Crowd {
         self.meshes[node] = Some(self.mesh(node));
     }
 
-    pub(super) fn neighbours(&self) -> Vec<BTreeSet<usize>> {
-        let mut neighbours = vec![BTreeSet::new(); self.meshes.len()];
+    pub(super) fn neighbours(&self) -> Vec<SortedSet<usize>> {
+        let mut neighbours = vec![SortedSet::new(); self.meshes.len()];
         for (near, far) in &self.opposite {
             neighbours[near.0].insert(far.0);
         }
@@ -376,7 +377,7 @@ pub(super) fn place(node: usize) -> Endpoint {
 
 /// Places radios on a square, with at least `degree` others in range on average. Returns the radios
 /// in range of each.
-pub(super) fn radio(nodes: usize, degree: u64, rng: &mut Rng) -> Vec<BTreeSet<usize>> {
+pub(super) fn radio(nodes: usize, degree: u64, rng: &mut Rng) -> Vec<SortedSet<usize>> {
     let places: Vec<_> = (0..nodes).map(|_| (rng.below(1_000), rng.below(1_000))).collect();
     let mut radius = 60;
     loop {
@@ -384,10 +385,10 @@ pub(super) fn radio(nodes: usize, degree: u64, rng: &mut Rng) -> Vec<BTreeSet<us
             let ((x, y), (u, v)) = (places[one], places[other]);
             one != other && x.abs_diff(u).pow(2) + y.abs_diff(v).pow(2) <= radius * radius
         };
-        let near: Vec<BTreeSet<usize>> = (0..nodes)
+        let near: Vec<SortedSet<usize>> = (0..nodes)
             .map(|node| (0..nodes).filter(|other| hears(node, *other)).collect())
             .collect();
-        let links: usize = near.iter().map(BTreeSet::len).sum();
+        let links: usize = near.iter().map(SortedSet::len).sum();
         if links as u64 >= degree * nodes as u64 && component(&near, 0, |_| true).len() == nodes {
             return near;
         }
@@ -397,11 +398,11 @@ pub(super) fn radio(nodes: usize, degree: u64, rng: &mut Rng) -> Vec<BTreeSet<us
 
 /// All nodes that `first` reaches over members.
 pub(super) fn component(
-    neighbours: &[BTreeSet<usize>],
+    neighbours: &[SortedSet<usize>],
     first: usize,
     is_member: impl Fn(usize) -> bool,
-) -> BTreeMap<usize, u32> {
-    let mut distance = BTreeMap::from([(first, 0)]);
+) -> SortedMap<usize, u32> {
+    let mut distance = SortedMap::from([(first, 0)]);
     let mut queue = VecDeque::from([first]);
     while let Some(node) = queue.pop_front() {
         for next in neighbours[node].iter().copied().filter(|next| is_member(*next)) {
@@ -415,7 +416,7 @@ pub(super) fn component(
 }
 
 pub(super) fn diameter(
-    neighbours: &[BTreeSet<usize>],
+    neighbours: &[SortedSet<usize>],
     is_member: impl Fn(usize) -> bool + Copy,
 ) -> u32 {
     (0..neighbours.len())

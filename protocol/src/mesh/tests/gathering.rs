@@ -1,10 +1,10 @@
 //! Membership: nodes that know only a few others become linked and stay linked.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::crowd::{Crowd, component, place};
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::link::{Direction, Endpoint, LinkId};
 use crate::mesh::membership::{self, Contact, Membership, MembershipMessage, SAMPLE};
@@ -17,7 +17,7 @@ use crate::wire::List;
 /// A network of this many nodes, which start one after the other and know only the first.
 fn gather(nodes: usize, validators: usize, config: Config) -> Crowd {
     let mut crowd = Crowd::new(nodes, 9, config);
-    let peers: BTreeSet<_> = (0..validators).map(|node| crowd.peer(node)).collect();
+    let peers: SortedSet<_> = (0..validators).map(|node| crowd.peer(node)).collect();
     for node in 0..nodes {
         crowd.input(node, Input::Validators { peers: peers.clone() });
         crowd.introduce(node, 0);
@@ -78,7 +78,7 @@ fn validators_keep_links_for_players() {
     let config = Config { links: 5, wanted_links: 4, ..Config::default() };
     let mut from_the_start = gather(10, 6, config.clone());
     let mut after_a_change = gather(10, 4, config);
-    let peers: BTreeSet<_> = (0..6).map(|node| after_a_change.peer(node)).collect();
+    let peers: SortedSet<_> = (0..6).map(|node| after_a_change.peer(node)).collect();
     for node in 0..10 {
         after_a_change.input(node, Input::Validators { peers: peers.clone() });
     }
@@ -106,7 +106,7 @@ fn links_to_nodes_that_vanish_are_replaced() {
 #[test]
 fn validators_reconnect_after_repeated_partitions() {
     let mut crowd = gather(4, 4, Config::default());
-    let others = |node: usize| (0..4).filter(|it| *it != node).collect::<BTreeSet<usize>>();
+    let others = |node: usize| (0..4).filter(|it| *it != node).collect::<SortedSet<usize>>();
     let cuts: [fn(usize, usize) -> bool; 4] = [
         |one, other| (one == 0) != (other == 0),
         |one, other| (one == 1) != (other == 1),

@@ -1,11 +1,11 @@
 //! Broadcast among up to 300 radios, each linked to five to seven of those in range.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 use std::eprintln;
 
 use super::crowd::{Conduct, Crowd, component, diameter, radio};
+use crate::collections::SortedSet;
 use crate::link::LinkKind;
 use crate::mesh::Config;
 use crate::rng::Rng;
@@ -18,7 +18,7 @@ fn nodes() -> usize {
 struct Bar {
     crowd: Crowd,
     /// The radios in range of each.
-    near: Vec<BTreeSet<usize>>,
+    near: Vec<SortedSet<usize>>,
 }
 
 impl Bar {
@@ -59,7 +59,7 @@ impl Bar {
         }
     }
 
-    fn link_up_one(&mut self, node: usize, wanted: usize, neighbours: &mut [BTreeSet<usize>]) {
+    fn link_up_one(&mut self, node: usize, wanted: usize, neighbours: &mut [SortedSet<usize>]) {
         let mut free: Vec<usize> = self.near[node]
             .iter()
             .copied()
@@ -170,7 +170,7 @@ fn gossip_survives_churn() {
     bar.talk(100, |_| {});
     // Every second half a second's share of 10 % a minute leaves and others come back.
     let mut gone = Vec::new();
-    let mut present = BTreeSet::from_iter(0..nodes());
+    let mut present = SortedSet::from_iter(0..nodes());
     let said = bar.talk(150, |bar| {
         if bar.crowd.random(10) == 0 {
             let leaver = bar.crowd.random(nodes());

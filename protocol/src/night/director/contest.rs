@@ -1,12 +1,12 @@
 //! The decisions that make a night a fair contest: its lobby, its equal chips, and who has bet in
 //! time for a place. Like the director's others, they follow from the [`Scene`].
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Action, ChoiceError, Member, Scene, Table};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::night::{NightPlan, NightResults};
 
@@ -16,19 +16,19 @@ use crate::night::{NightPlan, NightResults};
 pub(super) struct Contest {
     pub(super) lobby: Lobby,
     /// The members who have come, while the night is in the lobby.
-    arrivals: BTreeSet<PeerId>,
+    arrivals: SortedSet<PeerId>,
     /// The number of chips to which members are topped up.
     equal_chips: Option<u64>,
     /// The part of those that each member had at first. Giving chips away later earns no more.
-    brought: BTreeMap<PeerId, u64>,
+    brought: SortedMap<PeerId, u64>,
     /// The players who were seen with stakes up while rolls counted, with the first such round.
-    staked: BTreeMap<PeerId, u64>,
+    staked: SortedMap<PeerId, u64>,
     /// Whether the host has called the last hand, which ends the count early.
     pub(super) is_cut_short: bool,
     /// Each member's surplus when the table closed. Later transfers do not affect equal chips.
-    closing: BTreeMap<PeerId, i128>,
+    closing: SortedMap<PeerId, i128>,
     /// The chips that members got between the last night's close and this rematch.
-    head_starts: BTreeMap<PeerId, u64>,
+    head_starts: SortedMap<PeerId, u64>,
 }
 
 /// The chips that a rematch starts from.
@@ -37,7 +37,7 @@ pub(super) struct Carryover {
     /// The level of equal chips, if the host has chosen them.
     level: Option<u64>,
     /// Each member's chips, without the transfers since the table closed.
-    stacks: BTreeMap<PeerId, u64>,
+    stacks: SortedMap<PeerId, u64>,
 }
 
 /// The state of a night's lobby.
@@ -178,7 +178,7 @@ impl Contest {
             let moved = self.closing.get(key).map_or(0, |before| member.surplus() - before);
             (*key, u64::try_from(i128::from(member.chips) - moved).unwrap_or(0))
         });
-        let stacks: BTreeMap<_, _> = stacks.collect();
+        let stacks: SortedMap<_, _> = stacks.collect();
         let played = || results.closed.iter().flatten().filter_map(|(key, _)| stacks.get(key));
         let level = played().copied().fold(scene.buy_in.max(scene.link_buy_in), u64::max);
         let cost = played().map(|stack| level - stack).fold(0, u64::saturating_add);

@@ -4,13 +4,13 @@
 //! A removal returns a line bet before its come-out roll, and no receipt would show that stake. In a
 //! tournament, such a seat therefore stays until the roll is thrown.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Action, ChoiceError, Director, Scene, Table, Tonight, tournament};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 
 /// The removals that the host has chosen, and those that wait for a roll.
@@ -18,12 +18,12 @@ use crate::identity::PeerId;
 #[serde(default)]
 pub(super) struct Departures {
     /// The banned players whom the table does not list yet.
-    pub(super) bans: BTreeSet<PeerId>,
+    pub(super) bans: SortedSet<PeerId>,
     /// The shooter to skip, and the round for which that holds.
     #[serde(skip)]
     skip: Option<(PeerId, u64)>,
     /// The offline players for whose stake the table waits, each with its round.
-    awaited: BTreeMap<PeerId, u64>,
+    awaited: SortedMap<PeerId, u64>,
     /// Whether the table is paused so that no bet can overtake a removal.
     is_pausing: bool,
 }

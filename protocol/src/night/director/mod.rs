@@ -20,11 +20,13 @@ mod tests;
 mod tournament;
 mod view;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
+
+use crate::collections::{SortedMap, SortedSet};
 
 pub use self::contest::Lobby;
 use self::contest::{Carryover, Contest};
@@ -61,11 +63,11 @@ pub struct Director {
     settings: Settings,
     tonight: Tonight,
     /// The members who had a bet decided on any night.
-    season_bettors: BTreeSet<PeerId>,
+    season_bettors: SortedSet<PeerId>,
     /// The players who have been on a page since they sat down. A page's link can look like a
     /// program's while it closes, so that does not remove them.
-    pages: BTreeSet<PeerId>,
-    bots: BTreeSet<PeerId>,
+    pages: SortedSet<PeerId>,
+    bots: SortedSet<PeerId>,
     /// Oldest first.
     earlier: VecDeque<NightResults>,
     /// The chips for a rematch that is being started.
@@ -120,17 +122,17 @@ struct Tonight {
     #[serde(skip_serializing_if = "Contest::is_default")]
     contest: Contest,
     /// The players whose seats are being freed, by a removal and a readmission.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    unseating: BTreeSet<PeerId>,
+    #[serde(skip_serializing_if = "SortedSet::is_empty")]
+    unseating: SortedSet<PeerId>,
     #[serde(skip_serializing_if = "Departures::is_unused")]
     departures: Departures,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    colours: BTreeMap<PeerId, u8>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    colours: SortedMap<PeerId, u8>,
     #[serde(skip_serializing_if = "FirstStakes::is_unused")]
     first_stakes: FirstStakes,
     /// The players who have asked for a rematch.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    rematch: BTreeSet<PeerId>,
+    #[serde(skip_serializing_if = "SortedSet::is_empty")]
+    rematch: SortedSet<PeerId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recording: Option<Recording>,
     /// Whether a night without a recording has had all the rolls of its closed table.
@@ -338,7 +340,7 @@ impl Director {
     }
 
     /// Returns the members who had a bet decided on any night.
-    pub const fn season_bettors(&self) -> &BTreeSet<PeerId> {
+    pub const fn season_bettors(&self) -> &SortedSet<PeerId> {
         &self.season_bettors
     }
 

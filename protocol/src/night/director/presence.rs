@@ -3,10 +3,10 @@
 //! A player who has never been linked to the host may play through another node, and so is never
 //! offline.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use super::{Director, Scene};
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::night::HoldKind;
 use crate::time::Time;
@@ -19,21 +19,21 @@ const GRACE: Duration = Duration::from_secs(4);
 const RESTART_GRACE: Duration = Duration::from_secs(10);
 
 /// The keys that are linked to the host, each with the age of its heartbeat if it sends any.
-pub(crate) type Linked = BTreeMap<PeerId, Option<Duration>>;
+pub(crate) type Linked = SortedMap<PeerId, Option<Duration>>;
 
 /// The connections of a night's players, over time.
 #[derive(Clone, Debug)]
 pub(crate) struct Presence {
     /// The players who have been linked, each with the time from which a missing one is offline.
-    deadlines: BTreeMap<PeerId, Option<Time>>,
+    deadlines: SortedMap<PeerId, Option<Time>>,
     /// The seated players in the latest scene, and whether each was ready.
-    seats: BTreeMap<PeerId, bool>,
+    seats: SortedMap<PeerId, bool>,
     /// The members who have had a seat tonight. The chain shows that only once a bet is decided.
-    have_sat: BTreeSet<PeerId>,
+    have_sat: SortedSet<PeerId>,
     /// The start of the night in the latest scene.
     started_ms: Option<u64>,
     /// The players for whom the table rested before this start, until each is linked.
-    awaited: BTreeSet<PeerId>,
+    awaited: SortedSet<PeerId>,
 }
 
 impl Presence {
@@ -53,17 +53,22 @@ impl Presence {
     }
 
     /// Expects the `pages` that were seated before this start.
-    fn new(pages: &BTreeSet<PeerId>, now: Time) -> Self {
+    fn new(pages: &SortedSet<PeerId>, now: Time) -> Self {
         let deadlines = pages.iter().map(|key| (*key, Some(now + RESTART_GRACE))).collect();
         let (seats, awaited) = Default::default();
         Self { deadlines, seats, have_sat: pages.clone(), started_ms: None, awaited }
     }
 
     /// Returns tonight's players who are offline.
-    pub(crate) fn update(&mut self, scene: &Scene, linked: &Linked, now: Time) -> BTreeSet<PeerId> {
+    pub(crate) fn update(
+        &mut self,
+        scene: &Scene,
+        linked: &Linked,
+        now: Time,
+    ) -> SortedSet<PeerId> {
         let seats = scene.table.iter().flat_map(|table| &table.seats);
         let seats = seats.filter(|(_, seat)| !seat.is_leaving);
-        let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (*key, seat.is_ready)).collect();
+        let seats: SortedMap<_, _> = seats.map(|(key, seat)| (*key, seat.is_ready)).collect();
         if self.started_ms.replace(scene.started_ms).is_some_and(|last| last != scene.started_ms) {
             self.have_sat.clear();
         }
@@ -138,7 +143,7 @@ mod tests {
 
     #[test]
     fn member_whose_seat_is_freed_before_any_bet_stays_offline_for_the_night() {
-        let members = BTreeMap::from([(ANNA, Member::default())]);
+        let members = SortedMap::from([(ANNA, Member::default())]);
         let seated = Scene { members: members.clone(), ..scene(Seat::default()) };
         let freed = Scene { members, ..Scene::default() };
         let next_night = Scene { started_ms: 1, ..freed.clone() };

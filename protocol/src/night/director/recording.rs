@@ -1,13 +1,13 @@
 //! The state from which the director makes a night's [`Record`], and its revisions.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::Scene;
 use crate::chain::TableId;
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::night::record::MAX_RESTARTS;
 use crate::night::{
@@ -33,7 +33,7 @@ pub(super) struct Recording {
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     is_abandoned: bool,
     /// The highest revision that this state includes, by the id of the restart that made it.
-    pub(super) known: BTreeMap<u64, u64>,
+    pub(super) known: SortedMap<u64, u64>,
     #[serde(default)]
     pub(super) anchor: Option<Anchor>,
     /// The night after its latest step, without the results.
@@ -52,7 +52,7 @@ impl Recording {
             restarts: Vec::new(),
             ruled_until: 0,
             is_abandoned: false,
-            known: BTreeMap::new(),
+            known: SortedMap::new(),
             anchor: None,
             view: None,
         }

@@ -1,8 +1,7 @@
 //! The director's view of the game, and how it is read from the chain's state.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
 use crate::chain::State;
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{self, Bet};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -34,17 +33,17 @@ pub struct Scene {
     /// The game's table; `None` once it has closed.
     pub table: Option<Table>,
     /// The rounds of the host's other open tables.
-    pub other_tables: BTreeMap<u32, u64>,
+    pub other_tables: SortedMap<u32, u64>,
     /// The game's members.
-    pub members: BTreeMap<PeerId, Member>,
+    pub members: SortedMap<PeerId, Member>,
     /// The host's bots.
-    pub bots: BTreeSet<PeerId>,
+    pub bots: SortedSet<PeerId>,
     /// Whether the host has turned breaks off.
     pub breaks_off: bool,
     /// How far block time was ahead of the host's clock when the night started.
     pub lead_ms: u64,
     /// The players who have lost their connection to the host.
-    pub offline: BTreeSet<PeerId>,
+    pub offline: SortedSet<PeerId>,
 }
 
 /// The game's table in a [`Scene`].
@@ -68,13 +67,13 @@ pub struct Table {
     /// The house rules.
     pub rules: craps::Rules,
     /// The keys that may not sit down.
-    pub removed: BTreeSet<PeerId>,
+    pub removed: SortedSet<PeerId>,
     /// The keys that may not chat.
-    pub muted: BTreeSet<PeerId>,
+    pub muted: SortedSet<PeerId>,
     /// The player who has the dice.
     pub shooter: Option<PeerId>,
     /// The seats.
-    pub seats: BTreeMap<PeerId, Seat>,
+    pub seats: SortedMap<PeerId, Seat>,
 }
 
 /// A seat at the [`Table`].
@@ -128,7 +127,7 @@ impl Scene {
         let game = state.game(&host)?;
         let table = state.table(game.table).map(|entry| &entry.table);
         let balance = |key: &PeerId| state.account(key).unwrap_or_default().balance.0;
-        let mut stakes = BTreeMap::<PeerId, u64>::new();
+        let mut stakes = SortedMap::<PeerId, u64>::new();
         for (player, _, stake) in table.into_iter().flat_map(craps::Table::bets) {
             *stakes.entry(PeerId(player.0)).or_default() += stake.0;
         }
@@ -200,9 +199,9 @@ impl Table {
     }
 
     pub(in crate::night) fn of(table: &craps::Table) -> Self {
-        let bettors: BTreeSet<_> = table.bets().map(|(player, ..)| player).collect();
+        let bettors: SortedSet<_> = table.bets().map(|(player, ..)| player).collect();
         let lines = table.bets().filter(|(_, bet, _)| matches!(bet, Bet::Pass | Bet::DontPass));
-        let lines: BTreeSet<_> = lines.map(|(player, ..)| player).collect();
+        let lines: SortedSet<_> = lines.map(|(player, ..)| player).collect();
         let seats = table.seats().iter().map(|seat| {
             let key = PeerId(seat.player.0);
             let seat = Seat {

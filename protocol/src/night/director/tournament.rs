@@ -1,12 +1,12 @@
 //! The decisions that keep a tournament going: its rests, the approval of new players, and the stakes
 //! of those who are broke. Like the director's others, they follow from the [`Scene`].
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Scene, Table};
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::night::Tournament;
 
@@ -69,7 +69,7 @@ pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table:
     // Somebody who has left before the start does not compete.
     let seated = people(scene, table)
         .filter(|key| !(scene.offline.contains(*key) && tournament.is_excluded(key)));
-    let mut players = BTreeSet::from_iter(entered.chain(seated));
+    let mut players = SortedSet::from_iter(entered.chain(seated));
     // Strangers must not be able to stop the table, or to keep it going.
     players.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
     let offline = players.iter().filter(|key| scene.offline.contains(**key)).count();

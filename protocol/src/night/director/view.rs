@@ -1,10 +1,10 @@
 //! The night as the host shows and signs it.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::contest::present;
 use super::{Director, Scene};
+use crate::collections::SortedSet;
 use crate::identity::PeerId;
 use crate::night::{NightPlan, NightView, RebuyLimit};
 
@@ -77,7 +77,7 @@ impl Director {
         let colours = &mut self.tonight.colours;
         let new = Vec::from_iter(present(scene).filter(|(key, _)| !colours.contains_key(*key)));
         for (key, _) in new {
-            let taken = BTreeSet::from_iter(colours.values().copied());
+            let taken = SortedSet::from_iter(colours.values().copied());
             let last = earlier.and_then(|view| view.plan.colours.get(key).copied());
             let free = last.into_iter().chain(0..=u8::MAX).find(|colour| !taken.contains(colour));
             colours.extend(free.map(|colour| (*key, colour)));

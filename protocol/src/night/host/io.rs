@@ -1,13 +1,13 @@
 //! The inputs and steps of a [`NightHost`](super::NightHost).
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Movement;
 use crate::chain::{Operation, TableAction, TableId};
 use crate::chat::Room;
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::Round;
 use crate::identity::PeerId;
 use crate::night::director::{ChoiceError, Director, Scene, Settings};
@@ -38,7 +38,7 @@ pub struct Sight {
     /// The node's records of tonight.
     pub records: Option<Dossier>,
     /// The node's peers.
-    pub links: BTreeMap<PeerId, Link>,
+    pub links: SortedMap<PeerId, Link>,
     /// Whether a transaction of the host may still take effect.
     pub has_pending: bool,
 }
@@ -69,7 +69,7 @@ pub enum Input {
     /// The response to [`Step::FetchRoll`].
     Roll(Fetched),
     /// The response to [`Step::ReadLedgers`], with the players whose history is available.
-    Ledgers(BTreeMap<PeerId, Vec<Movement>>),
+    Ledgers(SortedMap<PeerId, Vec<Movement>>),
     /// The end of a [`Step::Submit`], [`Step::RenewLink`] or [`Step::BeginNight`].
     Finished(Finished),
 }
@@ -201,9 +201,9 @@ pub struct NextNight {
     /// Whether it needs a table of its own, with [`fair_rules`](crate::night::fair_rules).
     pub is_tournament: bool,
     /// The players who stay removed.
-    pub removed: BTreeSet<PeerId>,
+    pub removed: SortedSet<PeerId>,
     /// The players who stay muted.
-    pub muted: BTreeSet<PeerId>,
+    pub muted: SortedSet<PeerId>,
 }
 
 /// Something that the host should know.

@@ -1,11 +1,11 @@
 //! The chips that members get from outside the game during a night. They follow from the members'
 //! ledgers, so they are right again after a restart or a restore.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Step;
+use crate::collections::{SortedMap, SortedSet};
 use crate::identity::PeerId;
 use crate::night::director::{Member, Scene};
 use crate::time::Time;
@@ -43,7 +43,7 @@ pub struct Income {
     /// The sum of the transfers, even if they were sent back, and of the gain elsewhere.
     pub chips: u64,
     /// The senders of the transfers.
-    pub senders: BTreeSet<PeerId>,
+    pub senders: SortedSet<PeerId>,
     /// Whether the member has gained at other tables and games.
     pub has_gained_elsewhere: bool,
     /// Whether the member has had a bet decided at the game's table.
@@ -64,9 +64,9 @@ struct Mark {
 pub(super) struct Incomes {
     started_ms: u64,
     /// Each member's income, and the marks from before it was read.
-    known: BTreeMap<PeerId, (Mark, Income)>,
+    known: SortedMap<PeerId, (Mark, Income)>,
     /// The request under way: its night, whether its table had closed, and the marks.
-    reading: Option<(u64, bool, BTreeMap<PeerId, Mark>)>,
+    reading: Option<(u64, bool, SortedMap<PeerId, Mark>)>,
     next_read: Time,
     /// Whether the ledgers were read after the close.
     is_final: bool,
@@ -121,7 +121,7 @@ impl Incomes {
         Some(Step::ReadLedgers(scene.started_ms, players))
     }
 
-    pub(super) fn add(&mut self, scene: &Scene, ledgers: &BTreeMap<PeerId, Vec<Movement>>) {
+    pub(super) fn add(&mut self, scene: &Scene, ledgers: &SortedMap<PeerId, Vec<Movement>>) {
         let reading = self.reading.take().filter(|(night, ..)| *night == scene.started_ms);
         let Some((_, is_final, marks)) = reading else { return };
         self.is_final = is_final;
@@ -152,7 +152,7 @@ impl Incomes {
         !self.wanted(scene, false).is_empty()
     }
 
-    fn wanted(&self, scene: &Scene, is_closing: bool) -> BTreeMap<PeerId, Mark> {
+    fn wanted(&self, scene: &Scene, is_closing: bool) -> SortedMap<PeerId, Mark> {
         let mark = |key: &PeerId, member: &Member| {
             let has_bet = member.has_bet || self.known.get(key).is_some_and(|(_, own)| own.has_bet);
             let table =

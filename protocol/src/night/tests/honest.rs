@@ -64,7 +64,7 @@ impl World {
     }
 }
 
-fn toggle(players: &mut alloc::collections::BTreeSet<u8>, player: u8) {
+fn toggle(players: &mut crate::collections::SortedSet<u8>, player: u8) {
     if !players.remove(&player) {
         players.insert(player);
     }

@@ -1,9 +1,9 @@
 //! A real table, the host's director with its driver, and a guest who audits the records.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::*;
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{Chips, Dice, Moment, RollTicket, Rules};
 use crate::identity::Keypair;
 use crate::night::director::{self, Member, Scene};
@@ -22,11 +22,11 @@ pub(super) struct Chain {
     pub(super) table_id: u32,
     pub(super) table: Option<Table>,
     pub(super) is_paused: bool,
-    pub(super) members: BTreeSet<u8>,
-    pub(super) banned: BTreeSet<u8>,
+    pub(super) members: SortedSet<u8>,
+    pub(super) banned: SortedSet<u8>,
     pub(super) link_needs_approval: Option<bool>,
     /// By table and round.
-    pub(super) rolls: BTreeMap<(u32, u64), Roll>,
+    pub(super) rolls: SortedMap<(u32, u64), Roll>,
 }
 
 #[derive(Clone)]
@@ -39,7 +39,7 @@ pub(super) struct World {
     pub(super) chain: Chain,
     pub(super) director: Director,
     pub(super) options: Settings,
-    pub(super) offline: BTreeSet<u8>,
+    pub(super) offline: SortedSet<u8>,
     /// Whether the host's node cannot supply receipts for now.
     pub(super) is_busy: bool,
     /// Whether the host's node has no receipts at all.
@@ -51,9 +51,9 @@ pub(super) struct World {
     pub(super) now_ms: u64,
     pub(super) rng: Rng,
     /// The records on the host's node, which a restart loses.
-    held: BTreeMap<NightId, Dossier>,
+    held: SortedMap<NightId, Dossier>,
     published: Vec<Record>,
-    audits: BTreeMap<NightId, Audit>,
+    audits: SortedMap<NightId, Audit>,
 }
 
 pub(super) const fn peer(player: u8) -> PeerId {
@@ -79,24 +79,24 @@ impl World {
             table: Some(open_table()),
             is_paused: true,
             members: [ANNA, BEN, CLEO].into(),
-            banned: BTreeSet::new(),
+            banned: SortedSet::new(),
             link_needs_approval: Some(false),
-            rolls: BTreeMap::new(),
+            rolls: SortedMap::new(),
         };
         let mut world = Self {
             chain,
             director: Director::default(),
             options: Settings { tournament: Some(2), ..Settings::default() },
-            offline: BTreeSet::new(),
+            offline: SortedSet::new(),
             is_busy: false,
             lacks_blocks: false,
             is_linked: true,
             signed: Vec::new(),
             now_ms: 1_000,
             rng: Rng::new([0; 32]),
-            held: BTreeMap::new(),
+            held: SortedMap::new(),
             published: Vec::new(),
-            audits: BTreeMap::new(),
+            audits: SortedMap::new(),
         };
         world.restore("{}");
         world
@@ -288,7 +288,7 @@ impl World {
     }
 
     fn score(&mut self, scene: &Scene) {
-        let none = BTreeMap::new();
+        let none = SortedMap::new();
         let rolls = if self.lacks_blocks { &none } else { &self.chain.rolls };
         for single in self.held.get(&self.night()).into_iter().flat_map(Dossier::parts) {
             if self.director.hear(scene, single.latest()) && !self.is_busy {
@@ -344,12 +344,12 @@ impl World {
     }
 }
 
-fn merge(held: &mut BTreeMap<NightId, Dossier>, dossier: &Dossier) {
+fn merge(held: &mut SortedMap<NightId, Dossier>, dossier: &Dossier) {
     held.entry(dossier.night()).or_insert_with(|| dossier.clone()).merge(dossier);
 }
 
 /// Gives an audit the rolls that it wants, before round `end`.
-fn feed(audit: &mut Audit, rolls: &BTreeMap<(u32, u64), Roll>, end: u64) {
+fn feed(audit: &mut Audit, rolls: &SortedMap<(u32, u64), Roll>, end: u64) {
     for _ in 0..1_000 {
         let Some(round) = audit.wanted_roll().filter(|round| *round < end) else { return };
         match rolls.get(&(audit.dossier().latest().table.0, round)) {

@@ -1,12 +1,12 @@
 //! A settled roll, reduced to what the scores need.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use super::Tournament;
 use crate::chain::TableId;
+use crate::collections::SortedMap;
 use crate::craps::{Bet, Dice, Moment, Outcome, Phase, Player, Table};
 use crate::hooks::flaw;
 use crate::identity::PeerId;
@@ -29,7 +29,7 @@ pub struct Roll {
     /// The time and the state root of the throw's block, if the roll is from a receipt.
     pub(in crate::night) block: Option<(BlockTime, Hash)>,
     /// The players who had a seat at a come-out, or whose bets won or lost.
-    pub(in crate::night) turns: BTreeMap<PeerId, Turn>,
+    pub(in crate::night) turns: SortedMap<PeerId, Turn>,
     pub(super) shooter: Option<PeerId>,
     pub(super) pass: Option<Outcome>,
     dont_pass: Option<Outcome>,
@@ -168,9 +168,9 @@ impl Bets {
 }
 
 /// Returns the stakes of everybody who has a seat.
-fn stakes(table: &Table) -> BTreeMap<Player, Turn> {
+fn stakes(table: &Table) -> SortedMap<Player, Turn> {
     let seats = table.seats().iter().map(|seat| (seat.player, Turn::default()));
-    let mut turns: BTreeMap<_, _> = seats.collect();
+    let mut turns: SortedMap<_, _> = seats.collect();
     for (player, bet, stake) in table.bets() {
         let turn = turns.entry(player).or_default();
         turn.group(bet).stakes += stake.0;

@@ -1,12 +1,12 @@
 //! The host's rulings: the inputs of the scores that no receipt shows.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::Tournament;
 use super::roll::{Roll, Turn};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 
 /// A decision of the host that affects the scores.
@@ -151,7 +151,7 @@ impl Tournament {
 
     /// Plays the returned line bets as if they were up. Charging them as missed would punish a
     /// locked phone, and waiving them would let a leader avoid the risk.
-    pub(super) fn add_freed_seats(&mut self, turns: &mut BTreeMap<PeerId, Turn>, roll: &Roll) {
+    pub(super) fn add_freed_seats(&mut self, turns: &mut SortedMap<PeerId, Turn>, roll: &Roll) {
         for seat in self.freed.iter_mut().filter(|seat| !seat.is_over && seat.roll <= roll.round) {
             let turn = turns.entry(seat.player).or_default();
             let has_bet_again = turn.line.stakes > 0;

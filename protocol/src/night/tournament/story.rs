@@ -1,13 +1,13 @@
 //! A tournament's commentary: the latest roll's news, each player's totals, and the awards
 //! (`docs/nights.md`, The story). None of it affects a score.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::Serialize;
 
 use super::awards::{Award, Feats, distribute};
 use super::{Roll, Tournament};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 
 /// The course of a tournament, up to its latest scored roll.
@@ -17,13 +17,13 @@ pub struct Story {
     /// The table's round of the latest roll.
     pub round: Option<u64>,
     /// That roll's effect on each score.
-    pub changes: BTreeMap<PeerId, ScoreChange>,
+    pub changes: SortedMap<PeerId, ScoreChange>,
     /// That roll's news, most important first.
     pub events: Vec<StoryEvent>,
     /// The parts of each score.
-    pub totals: BTreeMap<PeerId, Totals>,
+    pub totals: SortedMap<PeerId, Totals>,
     #[serde(skip)]
-    feats: BTreeMap<PeerId, Feats>,
+    feats: SortedMap<PeerId, Feats>,
 }
 
 /// One roll's effect on a score.

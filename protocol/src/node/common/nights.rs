@@ -12,13 +12,14 @@ mod self_check;
 mod tests;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use self::archive::Archive;
+use crate::collections::SortedMap;
 use crate::event::LinkId;
 use crate::identity::{NetworkId, PeerId, SignatureError};
 use crate::night::{Dossier, NightId};
@@ -60,7 +61,7 @@ pub(crate) struct Nights {
     archive: Archive,
     /// The latest night of each game that is followed, oldest interest first.
     games: VecDeque<Game>,
-    links: BTreeMap<LinkId, Link>,
+    links: SortedMap<LinkId, Link>,
     outbox: Vec<(LinkId, NightMessage)>,
 }
 
@@ -77,7 +78,7 @@ struct Link {
     /// The hosts whose changes the peer gets, oldest request first.
     watched: VecDeque<PeerId>,
     /// Our requests, by host.
-    asked: BTreeMap<PeerId, Asked>,
+    asked: SortedMap<PeerId, Asked>,
 }
 
 #[derive(Clone, Debug)]

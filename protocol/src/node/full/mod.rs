@@ -25,7 +25,6 @@ mod send;
 mod status;
 pub(super) mod sync;
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -37,6 +36,7 @@ use super::common::variants::{Variant as _, count_notice};
 use super::simulated;
 use crate::block::{Commitments, Header, Height, Milestone, Parent, View};
 use crate::chain::{Chain, Genesis, State};
+use crate::collections::SortedMap;
 use crate::consensus::{Consensus, ValidatorSet};
 use crate::event::{Action, Command, CommandError, CommandId, Endpoint, Event, LinkId, Notice};
 use crate::hooks::Hooks;
@@ -279,7 +279,7 @@ impl Full {
         self.mesh.tally()
     }
 
-    pub(super) fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+    pub(super) fn validator_endpoints(&self) -> SortedMap<PeerId, Vec<Endpoint>> {
         let others = self.validator_peers().filter(|peer| *peer != self.signer.peer());
         let endpoints = |peer| self.mesh.announced_by(peer).chain(self.page_endpoints_of(peer));
         others.map(|peer| (peer, endpoints(peer).cloned().collect())).collect()

@@ -1,6 +1,5 @@
 //! Builds a full node's [`Status`], including the description of what it is waiting for.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -14,6 +13,7 @@ use crate::beacon::threshold;
 use crate::block::ValidatorIndex;
 use crate::chain::State;
 use crate::chain::rules::Features;
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
 use crate::consensus::jump::JumpWait;
@@ -84,7 +84,7 @@ impl Full {
             return NeighbourHeights::default();
         }
         let (validators, own) = (self.consensus.validators(), self.header().height);
-        let by_validator: BTreeMap<_, _> =
+        let by_validator: SortedMap<_, _> =
             self.consensus.claims().filter_map(|(index, height)| index.zip(height)).collect();
         let mut heights: Vec<_> = by_validator.into_values().collect();
         heights.sort_unstable();
@@ -327,10 +327,10 @@ fn describe_generation(generation: &Generation, members: usize, needed: u16) -> 
 fn describe_view(
     progress: &Progress,
     validators: usize,
-    reachable: &BTreeSet<ValidatorIndex>,
+    reachable: &SortedSet<ValidatorIndex>,
 ) -> String {
     let Progress { quorum, leader, view, .. } = progress;
-    let votes = |voters: &BTreeSet<ValidatorIndex>| {
+    let votes = |voters: &SortedSet<ValidatorIndex>| {
         let (count, missing) = (voters.len(), missing_validators(validators, voters));
         format!("{quorum} of {validators} votes; {count} arrived, waiting for {missing}")
     };
@@ -353,7 +353,7 @@ fn describe_view(
 }
 
 /// Lists the validators that are not in `voters`.
-fn missing_validators(validators: usize, voters: &BTreeSet<ValidatorIndex>) -> String {
+fn missing_validators(validators: usize, voters: &SortedSet<ValidatorIndex>) -> String {
     let all = (0..validators).map(|index| ValidatorIndex(index as u16));
     let missing: Vec<_> = all.filter(|index| !voters.contains(index)).collect();
     if missing.is_empty() { "the last step".to_string() } else { Validators(&missing).to_string() }
@@ -370,8 +370,8 @@ mod tests {
             view: View(9),
             leader: ValidatorIndex(2),
             proposed: false,
-            notarize: BTreeSet::new(),
-            nullify: BTreeSet::new(),
+            notarize: SortedSet::new(),
+            nullify: SortedSet::new(),
             finalize: None,
             quorum: 3,
             demand: Demand::default(),
@@ -381,7 +381,7 @@ mod tests {
     #[test]
     fn the_description_lists_the_missing_votes() {
         let set = |indexes: &[u16]| indexes.iter().copied().map(ValidatorIndex).collect();
-        let linked: BTreeSet<_> = set(&[0, 1]);
+        let linked: SortedSet<_> = set(&[0, 1]);
         let describe = |progress: Progress| describe_view(&progress, 4, &linked);
         assert_eq!(describe(progress()), "");
         assert_eq!(

@@ -1,13 +1,13 @@
 //! A light node's chat. Full nodes broadcast its lines, and send it those of the tables where it is
 //! seated, that it owns or that it has subscribed to.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::Light;
 use crate::block::Height;
 use crate::chain::{StateEntry, StateKey, TableId};
 use crate::chat::{Line, ROOMS, Room, SignedLine, Verdict, Words};
+use crate::collections::SortedMap;
 use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::light::{Proven, Query};
@@ -21,7 +21,7 @@ const MUTE_BLOCKS: u64 = 32;
 
 /// The muted and removed players of up to [`ROOMS`] proven tables; the oldest proof is evicted.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Mutes(BTreeMap<TableId, (Height, Vec<PeerId>)>);
+pub(super) struct Mutes(SortedMap<TableId, (Height, Vec<PeerId>)>);
 
 impl Mutes {
     pub(super) fn note(&mut self, query: &Query, proven: &Proven) {

@@ -13,7 +13,7 @@ mod receive;
 mod self_check;
 mod subscription;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -31,6 +31,7 @@ use super::common::signer::{Signer, nonce_gap};
 use super::common::status::{DiceStatus, PrivateStatus, Status};
 use crate::block::{Header, Height, Milestone, View};
 use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, TransactionId};
+use crate::collections::SortedMap;
 use crate::consensus::halt::Halt;
 use crate::event::{
     Action, Command, CommandError, CommandId, Endpoint, Event, Fault, LinkId, Notice,
@@ -91,15 +92,15 @@ pub struct Light {
     pub(super) mesh: Mesh,
     follower: Follower,
     genesis_root: Hash,
-    peers: BTreeMap<LinkId, Peer>,
+    peers: SortedMap<LinkId, Peer>,
     /// The latest turn given to a peer. Peers are asked in the order of their turns.
     last_turn: u64,
     poll_at: Time,
     poll_interval: Duration,
-    queries: BTreeMap<RequestId, PendingQuery>,
+    queries: SortedMap<RequestId, PendingQuery>,
     next_query: RequestId,
     /// Queries for the node's own use, whose answers the driver does not get.
-    internal: BTreeMap<RequestId, Query>,
+    internal: SortedMap<RequestId, Query>,
     subscriber: Subscriber,
     /// Whether new peers are asked for their directory.
     wants_directory: bool,
@@ -148,13 +149,13 @@ impl Light {
             mesh,
             follower,
             genesis_root,
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             last_turn: 0,
             poll_at: now,
             poll_interval: MIN_POLL_INTERVAL,
-            queries: BTreeMap::new(),
+            queries: SortedMap::new(),
             next_query: RequestId(0),
-            internal: BTreeMap::new(),
+            internal: SortedMap::new(),
             subscriber: Subscriber::default(),
             wants_directory: false,
             outbox: Outbox::new(signer.clone(), gap, rng.fork("commands").bytes32(), now),
@@ -286,7 +287,7 @@ impl Light {
         &self.follower
     }
 
-    pub(super) fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+    pub(super) fn validator_endpoints(&self) -> SortedMap<PeerId, Vec<Endpoint>> {
         let validators = self.follower.validators();
         let peers = validators.indexes().filter_map(|index| validators.peer(index));
         peers.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()

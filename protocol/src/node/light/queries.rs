@@ -14,7 +14,6 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -23,6 +22,7 @@ use super::outbox::POLL_INTERVAL;
 use crate::beacon::threshold;
 use crate::block::{Header, Height, View};
 use crate::chain::{StateEntry, StateKey};
+use crate::collections::SortedSet;
 use crate::consensus::branches::is_jump;
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::identity::PeerId;
@@ -78,7 +78,7 @@ pub(super) struct PendingQuery {
     asked: Query,
     deadline: Time,
     request: Option<SentRequest>,
-    tried: BTreeSet<LinkId>,
+    tried: SortedSet<LinkId>,
     last_error: QueryError,
     /// The receipt whose table was requested last.
     receipt: Option<Proven>,
@@ -141,7 +141,7 @@ impl Light {
             asked: requested,
             deadline: now + QUERY_TIMEOUT,
             request: None,
-            tried: BTreeSet::new(),
+            tried: SortedSet::new(),
             last_error: QueryError::NoNeighbour,
             receipt: None,
             unconfirmed: None,

@@ -8,13 +8,14 @@
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Light;
 use crate::block::{Header, Height};
 use crate::chain::{StateEntry, StateKey, TableId};
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{Round, Table};
 use crate::event::{Fault, LinkId, Notice};
 use crate::light::{
@@ -41,20 +42,20 @@ const DIRECTORY_COST: u64 = 500;
 const ROUNDS: usize = 2 * Table::HISTORY;
 
 /// The entries of a push, by key; `None` for an absent one.
-type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
+type Entries = SortedMap<StateKey, Option<Box<StateEntry>>>;
 
 /// The subscribed queries, and their state at each peer.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Subscriber {
     keys: Vec<StateKey>,
     table: Option<TableId>,
-    feeds: BTreeMap<LinkId, Feed>,
+    feeds: SortedMap<LinkId, Feed>,
     /// The height of the newest reported entries. Older ones are not reported.
     height: Height,
     /// Whether the entries of the current keys have been reported.
     has_reported: bool,
     /// The newest rounds of the table whose receipts have been reported.
-    rounds: BTreeSet<Round>,
+    rounds: SortedSet<Round>,
     /// Whether a push showed that the table had no roll, so that all of its rolls are wanted.
     saw_no_roll: bool,
     /// At most one entry per key, and [`ROUNDS`] receipts; the oldest receipt is evicted.
@@ -369,7 +370,7 @@ impl Light {
         }
         (subscriber.height, subscriber.has_reported) = (header.height, true);
         subscriber.updates.retain(|(query, _)| matches!(query, Query::Receipt { .. }));
-        for key in subscriber.keys.iter().copied().collect::<BTreeSet<_>>() {
+        for key in subscriber.keys.iter().copied().collect::<SortedSet<_>>() {
             let proven = Proven::Entry(Box::new(*header), entries.remove(&key).flatten());
             self.mutes.note(&Query::Entry(key), &proven);
             subscriber.updates.push_back((Query::Entry(key), proven));

@@ -1,13 +1,12 @@
 //! One faulty validator or peer must not stop the other nodes or turn them against each other.
 
-use alloc::collections::BTreeSet;
-
 use super::epochs::{await_epoch, change, pass, upgrade};
 use super::*;
 use crate::beacon::DiceKeyId;
 use crate::beacon::generation::{self, Deal, Generation, SignedRecord};
 use crate::block::{Header, ValidatorIndex};
 use crate::chain::{Nonce, State, StateKey, Transaction};
+use crate::collections::SortedSet;
 use crate::consensus::{
     Block, Certified, Decided, Justification, Message, Notarization, Proposal, Statement,
 };
@@ -401,7 +400,7 @@ fn a_vote_repeated_with_different_junk_shares_is_relayed_once() {
         let vote = Statement::Finalize { view, block: Hash([7; 32]) };
         let vote = vote.sign(ValidatorIndex(3), &net.nodes[3].keypair, &context).into_inner();
         let share = decode(&[7; 96], 96).unwrap();
-        let mut frames = BTreeSet::new();
+        let mut frames = SortedSet::new();
         for copy in 0..20 {
             let key = DiceKeyId { epoch, version: 100 + copy % distinct_shares };
             let packet = Packet::of_agreement(epoch, Agreement::Finalize { vote, key, share });

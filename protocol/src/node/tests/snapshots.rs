@@ -1,10 +1,9 @@
 //! Creating snapshots, downloading them, and restarting from them.
 
-use alloc::collections::BTreeSet;
-
 use super::*;
 use crate::block::View;
 use crate::chain::{PartAnswer, PartId};
+use crate::collections::SortedSet;
 use crate::consensus::Statement;
 use crate::node::SnapshotConfig;
 use crate::node::common::packet::Packet;
@@ -206,8 +205,8 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
 }
 
 /// Every vote of one validator in epoch 1, by view and kind.
-fn votes(net: &Network, index: usize) -> BTreeMap<(View, u8), BTreeSet<Vec<u8>>> {
-    let mut votes: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+fn votes(net: &Network, index: usize) -> SortedMap<(View, u8), SortedSet<Vec<u8>>> {
+    let mut votes: SortedMap<_, SortedSet<_>> = SortedMap::new();
     // The views of closing blocks are used again in the next epoch.
     for entry in entries(net, index).skip_while(|entry| !matches!(entry, Entry::Ended(_))) {
         let Entry::Vote(vote) = entry else { continue };

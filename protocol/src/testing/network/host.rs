@@ -1,12 +1,13 @@
 //! One machine of a network: its identity, and what its nodes have reported.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::block::Milestone;
 use crate::chain::TransactionId;
 use crate::cluster::Machine;
+use crate::collections::SortedMap;
 use crate::diagnostic::Diagnostic;
 use crate::event::{CommandError, CommandId, Job, Notice};
 use crate::identity::{Keypair, ProofOfWork};
@@ -38,9 +39,9 @@ pub struct Host {
     pub sync_time: Duration,
     pub(crate) proof: ProofOfWork,
     /// The transaction of each accepted command.
-    pub(crate) accepted: BTreeMap<CommandId, TransactionId>,
+    pub(crate) accepted: SortedMap<CommandId, TransactionId>,
     /// The results of a light node's queries.
-    pub(crate) answers: BTreeMap<RequestId, Result<Proven, QueryError>>,
+    pub(crate) answers: SortedMap<RequestId, Result<Proven, QueryError>>,
     pub(crate) journal_state: JournalState,
     pub(crate) milestone: Option<Milestone>,
     pub(super) self_checks: SelfCheckSchedule,
@@ -61,8 +62,8 @@ impl Host {
             jobs: VecDeque::new(),
             pushed: Vec::new(),
             sync_time: Duration::from_millis(1),
-            accepted: BTreeMap::new(),
-            answers: BTreeMap::new(),
+            accepted: SortedMap::new(),
+            answers: SortedMap::new(),
             journal_state: JournalState::Known,
             milestone: None,
             self_checks: SelfCheckSchedule::new(SELF_CHECK_INTERVAL),

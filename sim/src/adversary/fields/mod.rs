@@ -5,8 +5,7 @@
 mod serializer;
 mod value;
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -34,7 +33,7 @@ pub(super) fn mutate_where<T: Serialize + DeserializeOwned>(
 ) -> Option<(T, Path)> {
     let whole = Value::of(value)?;
     let (fields, original) = (whole.fields(), whole.encode());
-    let mut by_path = BTreeMap::<&Path, Vec<&Field<'_>>>::new();
+    let mut by_path = SortedMap::<&Path, Vec<&Field<'_>>>::new();
     for field in fields.iter().filter(|it| is_drawn(it.value) && wanted(&it.path)) {
         by_path.entry(&field.path).or_default().push(field);
     }
@@ -96,8 +95,7 @@ fn draw_edit(value: &Value, fields: &[Field<'_>], rng: &mut Rng) -> Option<Edit>
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
+    use bitcraps_protocol::collections::SortedSet;
     use bitcraps_protocol::craps::Rules;
     use bitcraps_protocol::wire::{Hash, encode};
     use serde::Deserialize;
@@ -111,7 +109,7 @@ mod tests {
         hash: Hash,
         optional: Option<i32>,
         list: Vec<u16>,
-        map: BTreeMap<u32, String>,
+        map: SortedMap<u32, String>,
     }
 
     fn sample() -> Sample {
@@ -127,7 +125,7 @@ mod tests {
 
     #[test]
     fn exactly_the_named_field_changes_and_every_field_has_its_turn() {
-        let (old, mut rng, mut changed) = (sample(), Rng::new([1; 32]), BTreeSet::new());
+        let (old, mut rng, mut changed) = (sample(), Rng::new([1; 32]), SortedSet::new());
         for _ in 0..200 {
             let (new, path) = mutate(&old, &mut rng).unwrap();
             let fields = [

@@ -8,8 +8,6 @@ mod stranding;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::beacon::{CoinId, CoinProof, ShareSecret};
 use bitcraps_protocol::block::{
     BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View,
@@ -21,6 +19,7 @@ use bitcraps_protocol::chain::{
     Rejection, SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
     VerifiedTransaction,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::identity::{Address, Context, Epoch, Keypair, PeerId, ProofOfWork};
@@ -58,7 +57,7 @@ pub(crate) struct ChainPair<'a> {
     /// A threshold of shares of the dice key. Without them, rolls stay pending.
     secrets: &'a [ShareSecret],
     work_bits: u8,
-    submitted: BTreeMap<TransactionId, Transaction>,
+    submitted: SortedMap<TransactionId, Transaction>,
     /// The next block.
     slot: Slot,
 }
@@ -95,7 +94,7 @@ impl<'a> ChainPair<'a> {
             actors,
             secrets,
             work_bits,
-            submitted: BTreeMap::new(),
+            submitted: SortedMap::new(),
             slot,
         }
     }

@@ -5,10 +5,9 @@
 mod guided;
 mod hosted;
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{
     self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement, TableEvent,
 };
@@ -205,7 +204,7 @@ impl TablePair {
             )?;
         }
         same("the settlement", &actual, &predicted)?;
-        let mut nets = BTreeMap::new();
+        let mut nets = SortedMap::new();
         for bet in &actual.resolved {
             *nets.entry(bet.player).or_default() +=
                 bet.net(self.actual.rules(), actual.point_before);

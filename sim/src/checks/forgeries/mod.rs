@@ -6,10 +6,9 @@
 mod blocks;
 mod state;
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{Header, Height, Parent, View};
 use bitcraps_protocol::chain::{Body, Genesis, State};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Block, Certified, Decided, Justification, Nullification, Vote};
 use bitcraps_protocol::receipt::{Asked, Claim, Receipt, Trust};
 use bitcraps_protocol::rng::Rng;
@@ -41,7 +40,7 @@ pub(super) struct Forgeries {
     state: Option<(Height, State)>,
     /// The lowest height whose state is tested next.
     due: Height,
-    contents: BTreeSet<blocks::Content>,
+    contents: SortedSet<blocks::Content>,
     blocks: u8,
     ends: u8,
     nullifications: u8,
@@ -237,7 +236,7 @@ fn is_quorum_of(
     real: impl IntoIterator<Item = Vote>,
     quorum: usize,
 ) -> bool {
-    let (real, mut voters): (Vec<Vote>, _) = (real.into_iter().collect(), BTreeSet::new());
+    let (real, mut voters): (Vec<Vote>, _) = (real.into_iter().collect(), SortedSet::new());
     votes.into_iter().all(|vote| real.contains(&vote) && voters.insert(vote.voter))
         && voters.len() >= quorum
 }

@@ -1,8 +1,7 @@
 //! Evaluates the proof's table of cases. `protocol/proof/interpreter.py` describes its notation.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::block::{Closing, Height};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List};
@@ -37,9 +36,9 @@ impl Case {
     }
 
     /// Takes a step, and returns the rules that it breaks.
-    fn take(&mut self, step: &str) -> BTreeSet<&'static str> {
+    fn take(&mut self, step: &str) -> SortedSet<&'static str> {
         let words: Vec<&str> = step.split_whitespace().collect();
-        let mut broken = BTreeSet::new();
+        let mut broken = SortedSet::new();
         match words[..] {
             [] => {}
             ["lose"] => self.votes.lose(VOTER),
@@ -138,7 +137,7 @@ fn the_guards_agree_with_those_of_the_proof() {
 fn a_lost_vote_may_be_retransmitted_but_its_view_gets_no_new_one() {
     // The recovery's own bar is too low.
     let mut case = Case::after("nullify 5 4; lose; recover 1; notarization 5; notarization 6");
-    assert_eq!(case.take("send"), BTreeSet::new());
-    assert_eq!(case.take("finalize 5"), BTreeSet::from(["amnesia-vote"]));
-    assert_eq!(case.take("finalize 6"), BTreeSet::new());
+    assert_eq!(case.take("send"), SortedSet::new());
+    assert_eq!(case.take("finalize 5"), SortedSet::from(["amnesia-vote"]));
+    assert_eq!(case.take("finalize 6"), SortedSet::new());
 }

@@ -1,11 +1,11 @@
 //! Reads a CSV table of round-trip times between regions, as cloud providers publish it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bitcraps_api::user_file::{self, TEXT_BYTES};
 use bitcraps_api::{saved_text, user_text};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use csv::StringRecord;
 
 use super::{MAX_NAME_CHARS, MAX_REGIONS, MAX_ROUND_TRIP_US, Regions, check_name, key};
@@ -24,7 +24,7 @@ pub struct RegionMatrix {
     /// Those of the columns, and then those that have only a row.
     names: Vec<String>,
     /// By the regions of the row and of the column.
-    round_trips_us: BTreeMap<(usize, usize), u64>,
+    round_trips_us: SortedMap<(usize, usize), u64>,
     path: Option<PathBuf>,
 }
 
@@ -45,7 +45,7 @@ impl RegionMatrix {
         let header = rows.next().with_context(|| format!("it is empty: {LAYOUT}"))??;
         let mut matrix = Self::default();
         let columns = matrix.add_columns(&header).with_context(|| line(&header))?;
-        let mut senders = BTreeSet::new();
+        let mut senders = SortedSet::new();
         for row in rows {
             let row = row?;
             let from = matrix.add_row(&row, &columns, delimiter).with_context(|| line(&row))?;
@@ -134,7 +134,7 @@ impl RegionMatrix {
 
 impl From<&Regions> for RegionMatrix {
     fn from(regions: &Regions) -> Self {
-        let mut round_trips_us = BTreeMap::new();
+        let mut round_trips_us = SortedMap::new();
         for (from, row) in regions.round_trips_us.iter().enumerate() {
             round_trips_us.extend(row.iter().enumerate().map(|(to, micros)| ((from, to), *micros)));
         }

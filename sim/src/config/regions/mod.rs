@@ -4,10 +4,9 @@
 mod matrix;
 mod placement;
 
-use std::collections::BTreeSet;
-
 use anyhow::{bail, ensure};
 use bitcraps_api::user_text;
+use bitcraps_protocol::collections::SortedSet;
 use serde::{Deserialize, Serialize};
 
 use super::RunConfig;
@@ -52,7 +51,7 @@ impl TryFrom<Unchecked> for Regions {
     fn try_from(Unchecked { names, round_trips_us, placement }: Unchecked) -> anyhow::Result<Self> {
         let count = names.len();
         ensure!((1..=MAX_REGIONS).contains(&count), "there must be 1 to {MAX_REGIONS} regions");
-        let mut keys = BTreeSet::new();
+        let mut keys = SortedSet::new();
         for name in &names {
             check_name(name)?;
             ensure!(keys.insert(key(name)), "the region {name:?} is listed twice");
@@ -86,7 +85,7 @@ impl Regions {
         config: &RunConfig,
     ) -> anyhow::Result<Self> {
         let placed = placement.assign(matrix.names(), config)?;
-        let used = Vec::from_iter(BTreeSet::from_iter(placed.iter().copied()));
+        let used = Vec::from_iter(SortedSet::from_iter(placed.iter().copied()));
         let row = |from: &usize| used.iter().map(|to| matrix.round_trip_us(*from, *to)).collect();
         let round_trips_us = used.iter().map(row).collect::<anyhow::Result<_>>()?;
         let names = used.iter().map(|region| matrix.names()[*region].clone()).collect();

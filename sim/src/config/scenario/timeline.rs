@@ -1,9 +1,8 @@
 //! Scripted faults, such as `at 2s partition 0,1 from 2,3; at 5s heal`. A timeline is parsed
 //! without knowing the network, and compiled once its nodes and their regions are known.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context as _, anyhow, bail, ensure};
+use bitcraps_protocol::collections::SortedMap;
 
 use super::ranges::Ranges;
 use super::units;
@@ -244,7 +243,7 @@ struct Compiler<'a> {
     /// The partitions since the last `heal`.
     cuts: Vec<Span>,
     /// The latest outage of each node.
-    outages: BTreeMap<u16, Span>,
+    outages: SortedMap<u16, Span>,
     /// The result. An end that was moved leaves a gap.
     faults: Vec<Option<(u64, TimedFault)>>,
 }

@@ -4,13 +4,14 @@
 mod seeds;
 mod steps;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::{Operation, TableId, rules};
 use bitcraps_protocol::chat::{Line, Room, Words};
 use bitcraps_protocol::cluster::{Arrival, Cluster, Pairs, Schedule, Step, edge_of};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, CommandError, CommandId, Endpoint, Event, LinkKind};
 use bitcraps_protocol::fuzzing::Choices;
@@ -142,7 +143,7 @@ fn start_with_later_rules(shape: Shape, version: u32, choices: &mut Choices<'_>)
 
 /// The frames in flight, by the edge that carries them. The input decides when each arrives.
 #[derive(Default)]
-pub(super) struct Lanes(BTreeMap<usize, VecDeque<Step<Infallible>>>);
+pub(super) struct Lanes(SortedMap<usize, VecDeque<Step<Infallible>>>);
 
 impl Schedule for Lanes {
     type Task = Infallible;
@@ -162,7 +163,7 @@ pub(super) struct Net {
     /// All chat lines: author, room, text.
     lines: Vec<(PeerId, Room, Words)>,
     /// Number of times that each node has received each line.
-    heard: BTreeMap<(usize, usize), usize>,
+    heard: SortedMap<(usize, usize), usize>,
     /// Number of times that the node under test was started.
     lives: usize,
 }
@@ -182,7 +183,7 @@ impl Net {
             cluster,
             said: VecDeque::new(),
             lines: Vec::new(),
-            heard: BTreeMap::new(),
+            heard: SortedMap::new(),
             lives: 1,
         };
         for index in 0..count {

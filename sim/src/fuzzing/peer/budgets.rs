@@ -1,8 +1,7 @@
 //! The absolute budgets for what a node sends and holds. Their values are copied from the
 //! specification, so that a change to the core's constants or defaults cannot move them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::{Address, Epoch};
@@ -79,11 +78,11 @@ impl Budget {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Traffic {
     /// By budget and by link or author: the tokens in use, in millionths of a sixtieth, and when.
-    used: BTreeMap<(Budget, u64), (u64, Time)>,
+    used: SortedMap<(Budget, u64), (u64, Time)>,
     /// The neighbour's requests that have had no reply, in the order of [`REPLIES`].
     requests: [u64; REPLIES.len()],
     /// The messages that have been charged to their authors.
-    relayed: BTreeSet<Hash>,
+    relayed: SortedSet<Hash>,
 }
 
 impl Traffic {

@@ -1,11 +1,11 @@
 //! One node: its machine, and its user's open requests.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::cluster::Machine;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::{Command, CommandId, Job};
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
@@ -57,9 +57,9 @@ bitcraps_protocol::cluster_host!(Host, AnyNode);
 /// The user of the current process, with the requests that have no result yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct User {
-    pub(super) submissions: BTreeMap<CommandId, Command>,
-    pub(super) commands: BTreeSet<CommandId>,
-    pub(super) queries: BTreeMap<RequestId, Query>,
+    pub(super) submissions: SortedMap<CommandId, Command>,
+    pub(super) commands: SortedSet<CommandId>,
+    pub(super) queries: SortedMap<RequestId, Query>,
     /// The number of requests that have failed.
     pub(super) failures: usize,
     /// The view of the newest pushed entry, while it subscribes.

@@ -1,10 +1,10 @@
 //! Recognises the valid messages that must have no effect: replayed, stale and unrequested ones.
 //! `unchanged` compares their receiver with a copy.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{self, Quorum, Request};
 use bitcraps_protocol::event::{Action, Event, Notice};
 use bitcraps_protocol::node::tap::{Content, Message};
@@ -59,7 +59,7 @@ pub(super) enum Needless {
 
 /// The requests that a process has sent to anybody: their kinds and their subjects.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Requests(BTreeSet<(&'static str, Vec<u8>)>);
+pub(super) struct Requests(SortedSet<(&'static str, Vec<u8>)>);
 
 impl Needless {
     pub(super) const fn description(self) -> &'static str {

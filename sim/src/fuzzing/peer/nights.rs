@@ -1,7 +1,6 @@
 //! The scripts in which the neighbour asks for a night's records, and passes them on.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::Director;
 use bitcraps_protocol::night::host::{Input, Setup, Sight, Step};
@@ -68,7 +67,7 @@ fn begin(stage: &mut Stage) -> (NightId, Sight) {
 
 /// Gives every option and list of a record some content. Nodes pass a record on without auditing it.
 fn fill(record: &mut Record, player: PeerId) {
-    let (players, numbers) = (json!([player]), json!(BTreeMap::from([(player, 1)])));
+    let (players, numbers) = (json!([player]), json!(SortedMap::from([(player, 1)])));
     let view = json!({
         "plan": {
             "first_round": 1,

@@ -1,10 +1,10 @@
 //! Checks that everything which an honest node stores, sends or counts as progress is
 //! [valid](Validity), and that its traffic is within the budgets.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{self, Decided, Request, Statement, Vote};
 use bitcraps_protocol::event::{Event, LinkId};
 use bitcraps_protocol::journal::Entry;
@@ -22,7 +22,7 @@ use crate::checks::{Check, is_jump};
 use crate::oracle::{Illegal, Validity, quorum};
 
 /// The nodes that have voted in each view.
-pub(super) type Voters = BTreeMap<View, BTreeSet<usize>>;
+pub(super) type Voters = SortedMap<View, SortedSet<usize>>;
 
 /// A frame that a node has sent.
 pub(super) struct Sent {

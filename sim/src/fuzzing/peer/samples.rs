@@ -1,9 +1,9 @@
 //! The messages that the neighbour has overheard, to send again or to borrow values from.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use bitcraps_protocol::beacon::generation::{Record, Statement};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::mesh::Lane;
 use bitcraps_protocol::node::tap::{Content, Message};
 use bitcraps_protocol::simulation::Packet;
@@ -22,7 +22,7 @@ pub(super) struct Sample {
 
 /// The newest and the oldest message of each kind.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Samples(BTreeMap<&'static str, [Arc<Sample>; 2]>);
+pub(super) struct Samples(SortedMap<&'static str, [Arc<Sample>; 2]>);
 
 impl Sample {
     pub(super) fn new(message: Message) -> Arc<Self> {

@@ -1,11 +1,11 @@
 //! Runs the script of a situation without faults, and keeps a copy of the network at each moment at
 //! which the neighbour sends a new form of message.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::{Operation, State, rules};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
@@ -39,7 +39,7 @@ pub(super) struct Moment {
     pub(super) samples: Samples,
     /// The paths of the held message that no earlier moment of the scene has for this role, and those of
     /// the options and lists that no earlier moment of the situation fills.
-    pub(super) new_paths: BTreeSet<Path>,
+    pub(super) new_paths: SortedSet<Path>,
     /// Whether play needs the neighbour, or an operator, because other validators have lost votes.
     pub(super) may_stall: bool,
 }
@@ -62,11 +62,11 @@ pub(super) struct Stage {
     pub(super) samples: Samples,
     pub(super) may_stall: bool,
     /// The options and lists that have content in a held message.
-    pub(super) filled: BTreeSet<String>,
+    pub(super) filled: SortedSet<String>,
     name: &'static str,
     scene: &'static str,
     kinds: Vec<u8>,
-    seen: BTreeSet<(Role, u8, Path)>,
+    seen: SortedSet<(Role, u8, Path)>,
 }
 
 /// Small limits, which short scripts and floods reach.
@@ -125,11 +125,11 @@ impl Situation {
             moments: Vec::new(),
             samples: Samples::default(),
             may_stall: false,
-            filled: BTreeSet::new(),
+            filled: SortedSet::new(),
             name,
             scene: "",
             kinds: Vec::new(),
-            seen: BTreeSet::new(),
+            seen: SortedSet::new(),
         };
         (self.script)(&mut stage);
         stage
@@ -172,11 +172,11 @@ impl Stage {
     }
 
     /// Returns the paths in which a message has a new form.
-    fn note_paths(&mut self, message: &Value, role: Role, kind: u8) -> BTreeSet<Path> {
+    fn note_paths(&mut self, message: &Value, role: Role, kind: u8) -> SortedSet<Path> {
         let fields = message.fields();
         let paths = fields.iter().map(|field| field.path.clone());
         let mut new_paths =
-            BTreeSet::from_iter(paths.filter(|path| self.seen.insert((role, kind, path.clone()))));
+            SortedSet::from_iter(paths.filter(|path| self.seen.insert((role, kind, path.clone()))));
         // An entry without named fields, such as a number, has the path of its list.
         for part in parts_of(message) {
             if part.is_filled && self.filled.insert(part.name) {

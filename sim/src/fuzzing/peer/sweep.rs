@@ -1,8 +1,8 @@
 //! Lists the inputs that try the boundary values of every field of every message.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::wire::encode;
 
@@ -61,9 +61,9 @@ impl Moments {
     pub(super) fn sweep(&self, stride: usize) -> Vec<Input> {
         let role_at = |moment: &Moment| moment.net.plan.roles[moment.receivers[0]];
         let mut swept =
-            BTreeSet::from_iter(self.starts().map(|(it, moment)| (it.kind, role_at(moment))));
+            SortedSet::from_iter(self.starts().map(|(it, moment)| (it.kind, role_at(moment))));
         let starts = Vec::from_iter(self.starts().step_by(stride));
-        let (mut flooded, mut inputs) = (BTreeSet::new(), Vec::new());
+        let (mut flooded, mut inputs) = (SortedSet::new(), Vec::new());
         for (position, (start, moment)) in starts.iter().enumerate() {
             let (role, held) = (role_at(moment), moment.held.value());
             let mut is_new = |kind: u8, path: &Path| {
@@ -178,11 +178,11 @@ fn distinct_among<'a>(
     mut fields: Vec<Field<'a>>,
     mut wanted: impl FnMut(&Field<'_>) -> bool,
 ) -> Vec<Field<'a>> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let halves = fields
         .iter()
         .filter(|it| it.path.last() == Some(&"signature") && it.value.parts.is_empty());
-    let last = BTreeMap::from_iter(halves.map(|it| (it.path.clone(), it.index)));
+    let last = SortedMap::from_iter(halves.map(|it| (it.path.clone(), it.index)));
     fields.retain(|it| {
         let shape = [Kind::List, Kind::Option].map(|kind| it.value.kind == kind);
         let is_first = seen.insert((it.path.clone(), it.value.type_name, shape));
@@ -378,7 +378,7 @@ fn other_answers(moment: &Moment, answer: &Value) -> Vec<Steps> {
     let parts = main_parts(&mut answer.clone()).len().min(5);
     let all = (1 << parts) - 1;
     let masks = (0..parts).flat_map(|part| [1 << part, all ^ 1 << part]);
-    let masks = BTreeSet::from_iter(masks.filter(|mask| *mask != all).chain([0]));
+    let masks = SortedSet::from_iter(masks.filter(|mask| *mask != all).chain([0]));
     let (mut cases, mut answers) = (Vec::new(), vec![moment.held.message.clone()]);
     for steps in changes(moment, request.value(), &|field| field.path.first() == Some(&"content")) {
         let [step @ Step { verb: Verb::Send, signing: Signing::Valid, .. }] = steps[..] else {

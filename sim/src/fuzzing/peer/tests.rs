@@ -1,5 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::Fault;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::tap::Message;
@@ -73,8 +72,8 @@ fn a_sample_of_the_sweep_breaks_no_rule() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_kind_of_message_reaches_every_role_that_handles_it() {
-    let listed = BTreeSet::from_iter(KINDS.iter().map(|(kind, _)| *kind));
-    assert_eq!(listed, BTreeSet::from_iter(Message::kinds()));
+    let listed = SortedSet::from_iter(KINDS.iter().map(|(kind, _)| *kind));
+    assert_eq!(listed, SortedSet::from_iter(Message::kinds()));
     let mut missing = Vec::new();
     for (number, (kind, roles)) in (0..).zip(KINDS) {
         for role in *roles {
@@ -91,7 +90,7 @@ fn every_kind_of_message_reaches_every_role_that_handles_it() {
 }
 
 /// Returns the options and lists that are empty in every message that the sweep changes.
-fn empty_parts() -> BTreeSet<String> {
+fn empty_parts() -> SortedSet<String> {
     let all = Vec::from_iter(moments().starts().map(|(_, moment)| moment));
     let mut swept = Vec::from_iter(all.iter().map(|moment| &*moment.held));
     // A kind that the neighbour never sends is swept as it was overheard.
@@ -100,7 +99,7 @@ fn empty_parts() -> BTreeSet<String> {
             swept.extend(all.iter().filter_map(|moment| moment.samples.get(kind, false)));
         }
     }
-    let mut is_filled = BTreeMap::<String, bool>::new();
+    let mut is_filled = SortedMap::<String, bool>::new();
     for part in swept.iter().flat_map(|sample| parts_of(sample.value())) {
         *is_filled.entry(part.name).or_default() |= part.is_filled;
     }
@@ -111,7 +110,7 @@ fn empty_parts() -> BTreeSet<String> {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_script_fills_every_option_and_list() {
     let exempt = EMPTY_PARTS.iter().flat_map(|(parts, _)| parts.iter().map(ToString::to_string));
-    let (empty, exempt) = (empty_parts(), BTreeSet::from_iter(exempt));
+    let (empty, exempt) = (empty_parts(), SortedSet::from_iter(exempt));
     let (missing, outdated) = (&empty - &exempt, &exempt - &empty);
     assert!(missing.is_empty(), "fill {missing:?} in a script, or give a reason in EMPTY_PARTS");
     assert!(outdated.is_empty(), "remove {outdated:?} from EMPTY_PARTS");
@@ -131,7 +130,7 @@ fn the_content_of_an_empty_part_is_invented() {
             }
         }
     }
-    assert_eq!(missing, BTreeSet::new());
+    assert_eq!(missing, SortedSet::new());
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Passes what honest nodes do to the simulator's [`Checks`], and checks what light nodes and chat
 //! tell their users.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
@@ -9,6 +8,7 @@ use std::sync::Arc;
 use bitcraps_protocol::block::{BlockHash, Header, Height};
 use bitcraps_protocol::chain::{State, TableId};
 use bitcraps_protocol::chat::{Line, Room};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{Dice, Player, Round};
 use bitcraps_protocol::event::{Action, Command, CommandId, Label, Notice, Record, Suspicion};
 use bitcraps_protocol::fuzzing::assert_printable;
@@ -38,16 +38,16 @@ pub(super) struct Watch {
     pub(super) has_branches: bool,
     /// The blocks that any full node has finalized, with their states if known. The neighbour's
     /// node counts, because only its messages are forged.
-    blocks: BTreeMap<BlockHash, Option<State>>,
+    blocks: SortedMap<BlockHash, Option<State>>,
     dice: Vec<(TableId, Round, Dice)>,
     pub(super) voters: Voters,
     /// The last header of each node that has been checked.
-    tips: BTreeMap<usize, Header>,
+    tips: SortedMap<usize, Header>,
     /// The lines of honest users, with their authors and rooms. No two have the same words.
-    pub(super) lines: BTreeMap<String, (usize, Room)>,
-    letters: BTreeMap<CommandId, String>,
+    pub(super) lines: SortedMap<String, (usize, Room)>,
+    letters: SortedMap<CommandId, String>,
     /// The lines that each node has shown, by its life.
-    shown: BTreeSet<(usize, String, u32)>,
+    shown: SortedSet<(usize, String, u32)>,
     /// The number of key rotations that honest operators have proposed or approved.
     rotations: u32,
     /// Whether the last of them leaves out the neighbour.
@@ -63,13 +63,13 @@ impl Watch {
         Self {
             checks,
             has_branches: false,
-            blocks: BTreeMap::new(),
+            blocks: SortedMap::new(),
             dice: Vec::new(),
             voters: Voters::new(),
-            tips: BTreeMap::new(),
-            lines: BTreeMap::new(),
-            letters: BTreeMap::new(),
-            shown: BTreeSet::new(),
+            tips: SortedMap::new(),
+            lines: SortedMap::new(),
+            letters: SortedMap::new(),
+            shown: SortedSet::new(),
             rotations: 0,
             is_excluded: false,
         }

@@ -1,8 +1,7 @@
 //! Checks the limit and the idle timeout of circuits, and the size of a page of epoch ends.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::event::{LinkId, Record};
 use bitcraps_protocol::identity::{Epoch, PeerId};
@@ -66,7 +65,7 @@ pub(super) fn circuits(rng: &mut TestRng) -> Result<()> {
     let listed = listed.filter_map(|it| it.0.first_chunk().copied());
     rig.send(relay, &Wire::Neighbours([RELAY].into_iter().chain(listed).collect()))?;
     rig.wait_ms(250)?;
-    let early = BTreeSet::from_iter(early);
+    let early = SortedSet::from_iter(early);
     let first = &recipients(&mut rig, relay) - &early;
     same("circuits that it opens", first.len(), 3)?;
 
@@ -127,7 +126,7 @@ pub(super) fn pages(
 }
 
 /// Takes the messages that were sent through a relay, and returns their recipients.
-fn recipients(rig: &mut Rig<Node>, relay: LinkId) -> BTreeSet<PeerId> {
+fn recipients(rig: &mut Rig<Node>, relay: LinkId) -> SortedSet<PeerId> {
     let recipient = |it| if let Packet::Relayed { peer, .. } = it { Some(peer) } else { None };
     rig.packets(relay).into_iter().filter_map(recipient).collect()
 }

@@ -1,8 +1,7 @@
 //! Checks what a mesh delivers, pushes, announces, requests and serves, with four neighbours.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output, Rate, Serial};
@@ -282,7 +281,7 @@ impl Test {
         Ok(self.rig.received(link).iter().any(is_it))
     }
 
-    fn requested(&mut self, link: LinkId) -> BTreeSet<MessageId> {
+    fn requested(&mut self, link: LinkId) -> SortedSet<MessageId> {
         let ids = |wire| if let Wire::Graft(ids) = wire { ids } else { Vec::new() };
         self.rig.received(link).into_iter().flat_map(ids).collect()
     }

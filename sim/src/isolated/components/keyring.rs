@@ -1,10 +1,10 @@
 //! Checks which rotations change a member's network key, and which messages it accepts afterwards.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::{Context, Domain, Epoch, NetworkId, PeerId, Signature};
 use bitcraps_protocol::keyring::{Endorsed, NetworkKey, RotationError, StoredKeys};
 use bitcraps_protocol::simulation::MemberKeys;
@@ -342,7 +342,7 @@ impl Test {
     }
 
     /// Everybody but the outcast.
-    fn members(&self) -> BTreeSet<PeerId> {
+    fn members(&self) -> SortedSet<PeerId> {
         let members = self.validators.iter().chain(&self.successors).chain([&self.member]);
         members.map(Identity::peer).collect()
     }

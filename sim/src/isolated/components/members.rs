@@ -1,11 +1,10 @@
 //! Checks the member lists of a private network over several key rotations
 //! (`drivers/docs/host/private-networks.md`), and how full and light nodes learn of a new key.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Genesis, Operation, TableId};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{
     Action, Command, CommandError, Event, Fault, LinkId, Notice, Position,
@@ -278,7 +277,7 @@ impl Club {
             .iter()
             .zip(&self.script.members)
             .filter(|it| recipients.contains(&it.1.peer()));
-        same("the members", listed.map(|it| it.0).collect(), BTreeSet::from_iter(expected))
+        same("the members", listed.map(|it| it.0).collect(), SortedSet::from_iter(expected))
     }
 
     /// Restarts the validator once in `times`.

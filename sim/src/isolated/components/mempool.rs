@@ -5,13 +5,13 @@
 //! lazily. It is checked wherever it must be current.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     Body, Change, MempoolError, Nonce, Operation, Transaction, TransactionId, ValidatorCard,
 };
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::wire::List;
 
 use super::fixture::{Identity, Leader, RICH, genesis};
@@ -62,7 +62,7 @@ struct Entry {
 #[derive(Debug, Default)]
 struct Sender {
     used: u64,
-    pending: BTreeMap<u64, Entry>,
+    pending: SortedMap<u64, Entry>,
     weight: u64,
     is_ready: bool,
     is_validator: bool,
@@ -328,7 +328,7 @@ impl Test {
         let (_, body) = self.leader.extend(self.leader.slot.time.plus_millis(500))?;
         let rebuilt = self.leader.chain.fill(&body.outline());
         ensure!(rebuilt == Some(body.encode()), "a body cannot be rebuilt from the mempool");
-        let mut expected = BTreeSet::new();
+        let mut expected = SortedSet::new();
         let (height, taken) = (self.height(), self.taken(&body)?);
         for (sender, taken) in self.senders.iter_mut().zip(taken) {
             for nonce in taken {
@@ -343,7 +343,7 @@ impl Test {
         let dropped = self.leader.chain.finalize(&self.leader.tip).dropped;
         same("dropped as impossible", dropped.iter().map(|it| it.0).collect(), expected)?;
 
-        let mut expected = BTreeSet::new();
+        let mut expected = SortedSet::new();
         for sender in self.senders.iter_mut().filter(|it| !it.is_ready) {
             let invalid = sender.trial().take_while(|(_, _, is_valid)| !is_valid);
             let old =
@@ -413,7 +413,7 @@ impl Test {
         let expected = self.senders.iter().flat_map(|sender| {
             sender.pending.values().filter(|it| it.is_pinned || sender.is_ready).map(|it| it.id)
         });
-        let (chain, mut offered) = (&mut self.leader.chain, BTreeSet::new());
+        let (chain, mut offered) = (&mut self.leader.chain, SortedSet::new());
         for _ in 0..chain.mempool_len() {
             offered.extend(chain.offer(4).iter().map(|it| it.id()));
         }

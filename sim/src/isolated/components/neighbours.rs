@@ -1,10 +1,11 @@
 //! A mesh or a node whose neighbours the test plays, at the level of the mesh's packets.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{
     Action, CloseReason, Direction, Endpoint, Event, Fault, Job, Label, LinkId, LinkKind, Notice,
@@ -193,7 +194,7 @@ pub(super) struct Rig<M: Machine> {
     /// The network keys that a full node has stored last.
     pub(super) keys: Option<StoredKeys>,
     network: NetworkId,
-    neighbours: BTreeMap<LinkId, Neighbour>,
+    neighbours: SortedMap<LinkId, Neighbour>,
     ping_at: Time,
 }
 
@@ -211,7 +212,7 @@ pub(super) struct Neighbour {
 
 impl<M: Machine> Rig<M> {
     pub(super) fn new(machine: M, network: NetworkId) -> Self {
-        let (now, neighbours) = (Time::ZERO, BTreeMap::new());
+        let (now, neighbours) = (Time::ZERO, SortedMap::new());
         let (reports, journal) = (Vec::new(), Vec::new());
         let (jobs, diagnostics) = Default::default();
         Self {

@@ -1,10 +1,9 @@
 //! Compares a tournament's scores with the model of `protocol/docs/nights.md`, "The score". Players
 //! come, bet and leave at any moment, and the host changes the entry list.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context as _, Result};
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{
     Bet, Chips, Dice, Moment, Number, Player, RollTicket, Rules, Table,
 };
@@ -67,7 +66,7 @@ pub(super) fn test(rng: &mut TestRng) -> Result<()> {
         (*player, Entrant { score, missed: missed as i64, skipped })
     });
     same("the decided come-outs", tournament.played, results.played)?;
-    same("the scores", BTreeMap::from_iter(scores), results.players)
+    same("the scores", SortedMap::from_iter(scores), results.players)
 }
 
 /// Lists most players from the start, and draws some later changes.

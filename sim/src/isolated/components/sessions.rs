@@ -1,8 +1,7 @@
 //! Checks encrypted sessions: who completes a handshake, and which records are accepted.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, Result, anyhow, ensure};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::{Fault, LinkKind};
 use bitcraps_protocol::identity::{Address, ProofOfWork};
 use bitcraps_protocol::rng::Rng;
@@ -121,7 +120,7 @@ fn stream(
 /// Datagrams are accepted once each, in any order within the window.
 fn replay_window([mut sender, mut receiver]: [Session; 2], rng: &mut TestRng) -> Result<()> {
     let frames = (0..600).map(|_| Ok(sender.seal(b"")?.remove(0))).collect::<Result<Vec<_>>>()?;
-    let (mut seen, mut newest) = (BTreeSet::new(), 0_usize);
+    let (mut seen, mut newest) = (SortedSet::new(), 0_usize);
     for _ in rng.steps(200) {
         let step = pick(rng, &[-129, -128, -127, -64, -3, -2, -1, 0, 1, 1, 2, 3, 5]);
         let step = if rng.below(60) == 0 { pick(rng, &[127, 128, 129]) } else { step };

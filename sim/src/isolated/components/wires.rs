@@ -1,9 +1,9 @@
 //! A few meshes, with any number of links between two of them. Links may lose, duplicate and reorder datagrams.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind};
 use bitcraps_protocol::mesh::{Mesh, Output};
 use bitcraps_protocol::rng::Rng;
@@ -26,9 +26,9 @@ pub(super) struct Wires {
     pub(super) fault_rate: u64,
     /// Whether streams silently deliver nothing.
     pub(super) are_streams_dead: bool,
-    links: BTreeMap<LinkId, Link>,
+    links: SortedMap<LinkId, Link>,
     opened: u64,
-    queue: BTreeMap<(Time, u64), (usize, LinkId, Event)>,
+    queue: SortedMap<(Time, u64), (usize, LinkId, Event)>,
     queued: u64,
     /// No fuzz input controls it, because one could lose every datagram.
     rng: Rng,
@@ -39,7 +39,7 @@ struct Link {
     kind: LinkKind,
     mtu: u32,
     /// The numbers of the datagrams that each end has received, and the first that it lacks.
-    arrived: [(BTreeSet<u16>, u16); 2],
+    arrived: [(SortedSet<u16>, u16); 2],
 }
 
 impl Wires {
@@ -185,7 +185,7 @@ impl Wires {
 }
 
 /// A datagram must acknowledge exactly those that have arrived (`protocol/docs/formats.md`).
-fn check_acknowledgements(frame: &[u8], (numbers, missing): &(BTreeSet<u16>, u16)) -> Result<()> {
+fn check_acknowledgements(frame: &[u8], (numbers, missing): &(SortedSet<u16>, u16)) -> Result<()> {
     let bits = numbers.iter().fold(0, |bits, number| bits | 1 << (number - missing - 1));
     ensure!(frame.len() >= 7, "a datagram has no header");
     let (all, stated) = (word(frame, 3), word(frame, 5));

@@ -1,13 +1,13 @@
 //! Tests when a beacon releases its share (rules R1 and R2 in `protocol/docs/dice.md`), which
 //! shares it accepts, and when it requests missing ones.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::beacon::{
     self, Beacon, CoinId, CoinShare, DiceRelease, Input, Output, SealingSecret, Setup, ShareSecret,
 };
 use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::time::Time;
@@ -33,7 +33,7 @@ struct Roll {
     is_final: bool,
     is_learned: bool,
     is_recorded: bool,
-    shares: BTreeSet<ValidatorIndex>,
+    shares: SortedSet<ValidatorIndex>,
     is_released: bool,
     is_known: bool,
     /// When it became final or its shares were last requested, and the interval from then.
@@ -45,7 +45,7 @@ struct Walk {
     id: CoinId,
     secrets: Vec<ShareSecret>,
     release: DiceRelease,
-    rolls: BTreeMap<View, Roll>,
+    rolls: SortedMap<View, Roll>,
     now: Time,
 }
 
@@ -67,7 +67,7 @@ pub(super) fn shares(rng: &mut TestRng) -> Outcome {
     };
     let beacon = Beacon::new(Setup { network, epoch, key, secret: None, release, config });
     let id = CoinId { network, epoch, key_version: 0, view: View(0) };
-    let mut walk = Walk { beacon, id, secrets, release, rolls: BTreeMap::new(), now: Time::ZERO };
+    let mut walk = Walk { beacon, id, secrets, release, rolls: SortedMap::new(), now: Time::ZERO };
     let opened_at = pick(&[0, 8, 16], rng);
     for step in rng.steps(STEPS) {
         if step == opened_at {
@@ -137,7 +137,7 @@ impl Walk {
 
     /// Lets time pass. Shares are requested for exactly the final rolls that lack their coin.
     fn wait(&mut self) -> Outcome {
-        let (end, mut asked) = (self.now + LONGEST_REQUEST, BTreeSet::new());
+        let (end, mut asked) = (self.now + LONGEST_REQUEST, SortedSet::new());
         while let Some(due) = self.beacon.deadline().filter(|due| *due <= end) {
             require(due > self.now, "its deadline is not in the future")?;
             self.now = due;

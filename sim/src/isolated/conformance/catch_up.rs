@@ -1,10 +1,11 @@
 //! Tests both sides of the transfer of final blocks (`protocol/docs/messages.md`, "Vote sync and
 //! catch-up").
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{
     Decided, Finalization, Input, JournalState, Message, Notarization, Request, Status,
 };
@@ -170,7 +171,7 @@ fn respond_after(
 #[derive(Debug, Default)]
 struct Timeouts {
     first: Option<Duration>,
-    doublings: BTreeMap<LinkId, u32>,
+    doublings: SortedMap<LinkId, u32>,
 }
 
 impl Timeouts {

@@ -1,11 +1,10 @@
 //! Tests the steps of key generation at their thresholds and deadlines
 //! (`protocol/docs/dice.md`, "The dice key"), on drawn states without deals.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::beacon::generation::{Generation, Member, Stage};
 use bitcraps_protocol::beacon::{DiceKey, SealingSecret};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Hash;
@@ -73,7 +72,7 @@ fn timer(member: Member, rng: &mut TestRng) -> Outcome {
 /// Draws a stage with about as many deals, attestations and exclusions as decide it.
 fn draw(mut run: Generation, rng: &mut TestRng) -> Generation {
     let (all, enough) = (run.members.len(), quorum(run.members.len()));
-    let mut some = |counts: &[usize]| -> BTreeSet<ValidatorIndex> {
+    let mut some = |counts: &[usize]| -> SortedSet<ValidatorIndex> {
         let mut members: Vec<_> = (0..all as u16).map(ValidatorIndex).collect();
         shuffle(&mut members, rng);
         members.into_iter().take(pick(counts, rng)).collect()
@@ -81,7 +80,7 @@ fn draw(mut run: Generation, rng: &mut TestRng) -> Generation {
     let excluded = some(&[0, 0, 1, all - enough, all - enough + 1]);
     let (dealers, attested) = (some(&[enough, all]), some(&[enough - 1, enough, all - 1, all]));
     let dealing = &some(&[enough - 1, enough, all - 1, all]) - &excluded;
-    let deals = |dealers: &BTreeSet<_>| dealers.iter().map(|it| (*it, Hash::default())).collect();
+    let deals = |dealers: &SortedSet<_>| dealers.iter().map(|it| (*it, Hash::default())).collect();
     match rng.below(3) {
         0 if all - excluded.len() >= enough => {
             (run.stage, run.deals) = (Stage::Dealing { until: DEADLINE }, deals(&dealing));
@@ -102,7 +101,7 @@ fn predict(mut run: Generation, height: Height) -> Generation {
     let (all, enough) = (run.members.len(), quorum(run.members.len()));
     let (until, eligible) = (Height(height.0 + 32 + all as u64), all - run.excluded.len());
     let is_over = |done, of| done == of || height >= DEADLINE && done >= enough;
-    let remaining = &run.deals.keys().copied().collect::<BTreeSet<_>>() - &run.excluded;
+    let remaining = &run.deals.keys().copied().collect::<SortedSet<_>>() - &run.excluded;
     let restarts = match run.stage {
         Stage::Dealing { .. } if is_over(run.deals.len(), eligible) => {
             run.stage = Stage::Attesting { until };

@@ -1,10 +1,10 @@
 //! A model of what one validator knows, and so of the votes that it may cast and that it must cast
 //! (`protocol/docs/consensus.md`). It sees only valid messages.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::{BlockHash, Parent, ValidatorIndex, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{
     Block, Certificate, Entry, Input, Justification, Message, Notarization, Nullification, Output,
     Quorum, Statement, Vote,
@@ -29,7 +29,7 @@ const REPEAT_EACH: Duration = Duration::from_millis(100);
 const ROUNDING: Duration = Duration::from_millis(1);
 
 /// The view of each validator's newest vote.
-type LastVotes = BTreeMap<ValidatorIndex, View>;
+type LastVotes = SortedMap<ValidatorIndex, View>;
 
 /// A defect of a proposed block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,30 +64,30 @@ pub(super) struct Model {
     pub(super) highest: Parent,
     pub(super) root: Parent,
     pub(super) timers: Timers,
-    pub(super) defects: BTreeMap<BlockHash, Defect>,
+    pub(super) defects: SortedMap<BlockHash, Defect>,
     /// The newest block with a finalization.
     finalized: Parent,
-    notarized: BTreeSet<Parent>,
+    notarized: SortedSet<Parent>,
     /// The first vote of each kind.
-    votes: BTreeMap<(View, Kind, ValidatorIndex), Vote>,
-    proposals: BTreeMap<View, BlockHash>,
+    votes: SortedMap<(View, Kind, ValidatorIndex), Vote>,
+    proposals: SortedMap<View, BlockHash>,
     /// The views that it has left by the certificate of a later one.
-    overtaken: BTreeSet<View>,
+    overtaken: SortedSet<View>,
     /// The last votes that it may have stored, and those that it must have stored.
     last_received: LastVotes,
     last_stored: LastVotes,
     /// The last view of each leader that it has left by a nullification.
-    last_failed: BTreeMap<ValidatorIndex, View>,
+    last_failed: SortedMap<ValidatorIndex, View>,
     /// The number of views of each leader that it has seen time out.
-    timeouts: BTreeMap<ValidatorIndex, u32>,
-    guilty: BTreeSet<ValidatorIndex>,
-    accused: BTreeSet<ValidatorIndex>,
+    timeouts: SortedMap<ValidatorIndex, u32>,
+    guilty: SortedSet<ValidatorIndex>,
+    accused: SortedSet<ValidatorIndex>,
     /// Own votes, with their positions in the journal.
     cast: Vec<(usize, Vote)>,
     /// Finalize votes that are due.
     due: Vec<Statement>,
     /// When each own vote was last sent, and with which attempt number.
-    sent: BTreeMap<Statement, (Time, Option<u8>)>,
+    sent: SortedMap<Statement, (Time, Option<u8>)>,
     /// When it last entered a view, or cast or first sent a vote.
     active: Time,
     /// The view in which the process started. It may or may not store the notarize and nullify
@@ -137,21 +137,21 @@ impl Model {
             highest,
             root,
             timers: Timers::new(it.now, validators, validators >= it.config.gathers_from),
-            defects: BTreeMap::new(),
+            defects: SortedMap::new(),
             finalized: root,
             notarized: [highest].into(),
             votes: votes.iter().map(slot).collect(),
-            proposals: BTreeMap::new(),
-            overtaken: BTreeSet::new(),
-            last_received: BTreeMap::new(),
-            last_stored: BTreeMap::new(),
-            last_failed: BTreeMap::new(),
-            timeouts: BTreeMap::new(),
-            guilty: BTreeSet::new(),
-            accused: BTreeSet::new(),
+            proposals: SortedMap::new(),
+            overtaken: SortedSet::new(),
+            last_received: SortedMap::new(),
+            last_stored: SortedMap::new(),
+            last_failed: SortedMap::new(),
+            timeouts: SortedMap::new(),
+            guilty: SortedSet::new(),
+            accused: SortedSet::new(),
             cast: votes,
             due: Vec::new(),
-            sent: BTreeMap::new(),
+            sent: SortedMap::new(),
             active: it.now,
             resumed_in: view,
         }
@@ -301,7 +301,7 @@ impl Model {
         }
         self.end_view(it, block.view, true);
         let waiting = self.votes.keys().map(|(view, ..)| *view).filter(|view| *view >= self.view);
-        waiting.collect::<BTreeSet<_>>().into_iter().for_each(|view| self.count(it, view));
+        waiting.collect::<SortedSet<_>>().into_iter().for_each(|view| self.count(it, view));
     }
 
     fn end_view(&mut self, it: &Harness, view: View, has_succeeded: bool) {

@@ -1,10 +1,9 @@
 //! The other validators of a conformance test. They sign whatever the test needs.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::block::{
     BlockHash, Closing, Commitments, Header, Height, Parent, ValidatorIndex, View,
 };
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{
     Aggregate, Block, Certificate, Decided, Finalization, Justification, Message, Notarization,
     Nullification, Proposal, Quorum, Statement, Vote,
@@ -32,7 +31,7 @@ pub(super) struct Peers {
     /// The parent of the epoch's first block.
     pub(super) base: Parent,
     pub(super) genesis: Header,
-    pub(super) blocks: BTreeMap<BlockHash, Block>,
+    pub(super) blocks: SortedMap<BlockHash, Block>,
     /// The lowest time that their votes state.
     pub(super) time: BlockTime,
     leaders: Vec<ValidatorIndex>,
@@ -61,7 +60,7 @@ impl Peers {
                 commitments: Commitments::default(),
                 justification: Hash::default(),
             },
-            blocks: BTreeMap::new(),
+            blocks: SortedMap::new(),
             time: BlockTime(0),
             leaders: Vec::new(),
             rng: Rng::new(rng.bytes32()),

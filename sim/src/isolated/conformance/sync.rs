@@ -1,10 +1,10 @@
 //! Tests how a validator gets and serves what gossip has lost (`protocol/docs/messages.md`, "Vote
 //! sync and catch-up"), and where it sends votes for aggregation.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::{
     Block, Certificate, Config, Input, JournalState, Message, Output, Quorum, Request, Statement,
     Status, Vote, VoteSummary, Voters,
@@ -66,11 +66,11 @@ pub(super) fn certificates(rng: &mut TestRng) -> Outcome {
 
 fn check_statuses(it: &mut Harness) -> Outcome {
     let status = Status { view: it.node.view(), finalized: it.node.finalized().height };
-    let told = |outputs: Outputs| -> BTreeSet<LinkId> {
+    let told = |outputs: Outputs| -> SortedSet<LinkId> {
         let sent = outputs.sent().filter(|(_, message)| **message == Message::Status(status));
         sent.map(|(link, _)| link).collect()
     };
-    let (all, link) = (BTreeSet::from_iter(it.links.clone()), it.links[it.links.len() - 1]);
+    let (all, link) = (SortedSet::from_iter(it.links.clone()), it.links[it.links.len() - 1]);
     it.step(Input::LinkDown { link })?;
     expect("the status on a new link", told(it.step(it.link_up(link))?), [link].into())?;
     let lagging = Message::Status(Status { view: View(status.view.0 - 1), ..status });
@@ -115,7 +115,7 @@ pub(super) fn votes(rng: &mut TestRng) -> Outcome {
         Message::VoteSummary(vote_summary) if vote_summary.iter().any(is_own) => Some(link),
         _ => None,
     });
-    expect("the links that get its bitmap", asked.collect(), BTreeSet::from_iter(it.links))
+    expect("the links that get its bitmap", asked.collect(), SortedSet::from_iter(it.links))
 }
 
 fn bitmap(votes: &[Vote]) -> Voters {
@@ -140,7 +140,7 @@ pub(super) fn blocks(rng: &mut TestRng) -> Outcome {
     )?;
     outputs.add(it.wait(10 * SECOND)?);
     let asked = outputs.requests().into_iter().map(|(link, _)| link).collect();
-    expect("the links that it asks for a block", asked, BTreeSet::from_iter(it.links.clone()))?;
+    expect("the links that it asks for a block", asked, SortedSet::from_iter(it.links.clone()))?;
     let (waiting, source) = (it.links[1], it.links[0]);
     it.receive_on(waiting, Message::Request(request))?;
     let forged = match rng.below(2) {

@@ -1,10 +1,10 @@
 //! A model of the view timeout (`protocol/docs/timeouts.md`).
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::Demand;
 use bitcraps_protocol::time::Time;
 
@@ -21,13 +21,13 @@ pub(super) struct Timers {
     entered: Time,
     started: Option<Time>,
     /// The smoothed duration of each leader's notarized views, in which the newest counts half.
-    smoothed: BTreeMap<ValidatorIndex, Duration>,
+    smoothed: SortedMap<ValidatorIndex, Duration>,
     doublings: u32,
     validators: usize,
     gathers: bool,
     /// The leaders with a final block since the timeout was last reset, the views without one, and
     /// those that were nullified after 1.5 timeouts.
-    leaders: BTreeSet<ValidatorIndex>,
+    leaders: SortedSet<ValidatorIndex>,
     unfinalized: u32,
     overdue: u32,
 }
@@ -38,11 +38,11 @@ impl Timers {
             demand: Demand::default(),
             entered: now,
             started: None,
-            smoothed: BTreeMap::new(),
+            smoothed: SortedMap::new(),
             doublings: 0,
             validators,
             gathers,
-            leaders: BTreeSet::new(),
+            leaders: SortedSet::new(),
             unfinalized: 0,
             overdue: 0,
         }

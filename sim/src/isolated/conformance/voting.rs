@@ -5,10 +5,10 @@
 //! notarize one block per view, build it on the validator's highest notarization, and finalize
 //! only blocks whose notarization ended a view.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Parent, ValidatorIndex, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{
     Aggregate, Block, Certificate, CompactProposal, Config, Demand, Finalization, Input,
     JournalState, Justification, Message, Notarization, Nullification, Proposal, Quorum, Statement,
@@ -40,10 +40,10 @@ struct Walk<'a> {
     model: Model,
     rng: &'a mut TestRng,
     /// The block that the others notarize in each view.
-    chosen: BTreeMap<View, Parent>,
+    chosen: SortedMap<View, Parent>,
     /// The blocks that the others may finalize.
-    finalizable: BTreeSet<Parent>,
-    spent: BTreeMap<(View, ValidatorIndex), (u8, u8)>,
+    finalizable: SortedSet<Parent>,
+    spent: SortedMap<(View, ValidatorIndex), (u8, u8)>,
     /// Whether records become durable at once.
     is_disk_fast: bool,
 }

@@ -1,8 +1,8 @@
 //! A table's bank and its reserve (`protocol/docs/craps.md`, "The bank").
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Bet, Chips, Moment, Phase, Player, Round, Rules};
 
 use super::catalogue::{Kind, Side};
@@ -31,7 +31,7 @@ impl Table {
             shooter: None,
             turn: at.time.0,
             house_throws: false,
-            layout: BTreeMap::new(),
+            layout: SortedMap::new(),
             history: Vec::new(),
             added: 0,
             asked: 0,
@@ -93,7 +93,7 @@ impl Table {
         self.reserve_for(&self.layout)
     }
 
-    fn reserve_for(&self, layout: &BTreeMap<(Player, Bet), Wager>) -> u128 {
+    fn reserve_for(&self, layout: &SortedMap<(Player, Bet), Wager>) -> u128 {
         let (mut next_roll, mut in_full) = ([0; 36], 0);
         // Both sides of each number; 0 stands for the bets that have none yet.
         let mut numbers = [[0; 2]; 13];

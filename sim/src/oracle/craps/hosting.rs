@@ -1,9 +1,8 @@
 //! The state of a hosted table, its owner's tools, and its players' presence
 //! (`protocol/docs/craps.md`, "Hosted tables"). `upkeep` acts on them.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::TableAction;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Moment, Phase, Player, TableEvent};
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +26,7 @@ pub(super) struct Hosting {
     /// Runs since the opening, the last settlement or the last bet on an empty layout.
     pub(super) play_timer: Timer,
     /// The seated players.
-    pub(super) players: BTreeMap<Player, Presence>,
+    pub(super) players: SortedMap<Player, Presence>,
     pub(super) removed: Vec<Player>,
     muted: Vec<Player>,
 }
@@ -112,7 +111,7 @@ impl Table {
             paused: false,
             pause_timer: None,
             play_timer: Timer(at),
-            players: BTreeMap::new(),
+            players: SortedMap::new(),
             removed: Vec::new(),
             muted: Vec::new(),
         });

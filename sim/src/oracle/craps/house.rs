@@ -1,8 +1,7 @@
 //! House rules: the standard ones, and which ones a table may have (`protocol/docs/craps.md`,
 //! "House rules").
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{
     self, Bar, Bet, Chips, Field, Fire, Hardways, Hops, Limit, Limits, Muggsy, OnComeOut,
     PerNumber, Props, Ratio, Repeat, Rounding, Rules, Sides, Stays, TwiceAsHard, TwiceOn, Vig,
@@ -31,14 +30,14 @@ const RIDE_THE_LINE: [[u32; 9]; 7] = [
 pub(super) struct House {
     pub(super) rules: Rules,
     pub(super) encoded: Vec<u8>,
-    pub(super) bets: BTreeMap<Bet, Entry>,
+    pub(super) bets: SortedMap<Bet, Entry>,
 }
 
 impl House {
     pub(super) fn new(rules: &Rules) -> Result<Self, Illegal> {
         check_bounds(rules)?;
         let offered = |bet| Some((bet, catalogue::entry(bet, rules)?));
-        let bets: BTreeMap<Bet, Entry> = Bet::all().filter_map(offered).collect();
+        let bets: SortedMap<Bet, Entry> = Bet::all().filter_map(offered).collect();
         if !rules.allow_player_edge {
             require(rules.crapless || rules.bar != Bar::None, "don't bets have no bar")?;
             require(!bets.values().any(favours_player), "a bet favours the player")?;

@@ -1,15 +1,14 @@
 //! Bets over several rolls. Each keeps the list of rolls since it was made, and is decided by that
 //! list alone (`protocol/docs/craps.md`, "Bets over several rolls").
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{self, Dice, Ratio};
 use bitcraps_protocol::wire::{decode, encode};
 
 use super::catalogue::{Outcomes, POINTS, Pay, total, ways};
 
 /// Pays by score. A score between two entries pays as the lower one.
-pub(super) type Ladder = BTreeMap<usize, Pay>;
+pub(super) type Ladder = SortedMap<usize, Pay>;
 
 /// A roll, with the point before it.
 #[derive(Clone, Copy, Debug)]
@@ -147,7 +146,7 @@ impl Throw {
 
 /// Reads a pay table of the house rules.
 pub(super) fn ladder(pays: &craps::Ladder) -> Ladder {
-    let rungs: BTreeMap<u8, Ratio> = decode(&encode(pays), usize::MAX).expect("it is such a map");
+    let rungs: SortedMap<u8, Ratio> = decode(&encode(pays), usize::MAX).expect("it is such a map");
     rungs.into_iter().map(|(score, pay)| (score.into(), pay.into())).collect()
 }
 
@@ -157,5 +156,5 @@ pub(super) fn pay_at(pays: &Ladder, score: usize) -> Option<Pay> {
 }
 
 fn distinct<T: Ord>(items: impl Iterator<Item = T>) -> usize {
-    items.collect::<BTreeSet<T>>().len()
+    items.collect::<SortedSet<T>>().len()
 }

@@ -1,8 +1,7 @@
 //! Compares a predicted table with one of the core. Fields without an accessor are read from the
 //! table's encoding, which is part of the state's format.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{self, Bet, Dice, Phase, Player, Round, Seat};
 use bitcraps_protocol::wire::{decode, encode};
 use serde::{Deserialize, Serialize};
@@ -24,7 +23,7 @@ struct StoredTable {
     shooter: Option<Player>,
     turn: u64,
     house_throws: bool,
-    layout: BTreeMap<Player, BTreeMap<Bet, StoredWager>>,
+    layout: SortedMap<Player, SortedMap<Bet, StoredWager>>,
     history: Vec<Dice>,
     added: u128,
     asked: u128,

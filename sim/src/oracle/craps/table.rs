@@ -1,8 +1,8 @@
 //! One table: its state, bets and settlement. A refused action changes nothing.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{
     Bet, Chips, Dice, Moment, Moved, Number, Outcome, Phase, Player, Resolved, Round, Rules, Seat,
     Settlement, VigWhen,
@@ -36,7 +36,7 @@ pub(crate) struct Table {
     /// When the shooter's time started, in milliseconds of block time.
     pub(super) turn: u64,
     pub(super) house_throws: bool,
-    pub(super) layout: BTreeMap<(Player, Bet), Wager>,
+    pub(super) layout: SortedMap<(Player, Bet), Wager>,
     pub(super) history: Vec<Dice>,
     /// Chips added to the bank, and asked of it, while the dice are in the air.
     pub(super) added: u128,
@@ -316,7 +316,7 @@ impl Table {
         self.round = Round(round.0 + 1);
         (self.phase, self.turn) = (Phase::Betting { opened: at }, at.time.0);
 
-        let mut payouts = BTreeMap::<Player, Chips>::new();
+        let mut payouts = SortedMap::<Player, Chips>::new();
         let credits = resolved.iter().map(|it| (it.player, it.credited));
         for (player, amount) in credits.chain([(self.owner, chips(drawn))]).filter(|it| it.1.0 > 0)
         {
@@ -338,7 +338,7 @@ impl Table {
     }
 
     fn decide_bets(&mut self, dice: Dice) -> (Vec<Resolved>, Vec<Moved>) {
-        let (mut resolved, mut moved, mut layout) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let (mut resolved, mut moved, mut layout) = (Vec::new(), Vec::new(), SortedMap::new());
         for ((player, bet), mut wager) in std::mem::take(&mut self.layout) {
             let (terms, stake) = (self.terms(bet), chips(wager.stake));
             let (result, credited, stays) = match terms.roll(&mut wager, dice) {

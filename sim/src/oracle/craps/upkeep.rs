@@ -1,8 +1,7 @@
 //! The steps that a hosted table takes by itself (`protocol/docs/craps.md`, "Upkeep" and "Bets that
 //! play out"). The numbers in comments are those of the steps there.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{
     Bar, Bet, Dice, Moment, Player, Settlement, TableEvent, Unseated, VigWhen,
 };
@@ -29,7 +28,7 @@ pub(crate) struct Settled {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Winnings {
     /// The sum of each player with a decided bet, even if it is zero.
-    pub(crate) players: BTreeMap<Player, i128>,
+    pub(crate) players: SortedMap<Player, i128>,
     pub(crate) bank: i128,
 }
 
@@ -104,7 +103,7 @@ impl Table {
 
     fn winnings(&self, settlement: &Settlement, bank_before: u128) -> Winnings {
         let signed = |amount: u128| i128::from(chips(amount).0);
-        let mut players = BTreeMap::new();
+        let mut players = SortedMap::new();
         for bet in &settlement.resolved {
             let stake = u128::from(bet.stake.0);
             let paid = stake + self.terms(bet.bet).commission(VigWhen::Upfront, stake);

@@ -12,12 +12,12 @@ mod proofs;
 mod receiver;
 mod signed;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::{BlockHash, Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::{Body, Genesis, PartAnswer, State, StateKey, TransactionId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Certificate, Decided, Notarization, Vote};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::journal::Entry;
@@ -42,13 +42,13 @@ type Verdict = Result<(), Illegal>;
 pub(crate) struct Validity {
     verifier: Verifier,
     work_bits: u8,
-    validators: BTreeMap<Epoch, Vec<PeerId>>,
+    validators: SortedMap<Epoch, Vec<PeerId>>,
     /// The members of each key generation.
-    members: BTreeSet<(Epoch, Vec<PeerId>)>,
+    members: SortedSet<(Epoch, Vec<PeerId>)>,
     dice_keys: Vec<(Epoch, DiceKey)>,
-    blocks: BTreeMap<BlockHash, Arc<FinalBlock>>,
+    blocks: SortedMap<BlockHash, Arc<FinalBlock>>,
     /// The keys of all subscriptions. A push does not name them.
-    subscribed: BTreeSet<StateKey>,
+    subscribed: SortedSet<StateKey>,
     /// A header that needs no finalization at the end of a chain.
     held: Option<Header>,
     /// The height up to which it may hold any final header.
@@ -59,7 +59,7 @@ pub(crate) struct Validity {
 struct FinalBlock {
     header: Header,
     /// The Merkle leaf of each transaction.
-    leaves: BTreeMap<TransactionId, Hash>,
+    leaves: SortedMap<TransactionId, Hash>,
 }
 
 impl Validity {
@@ -71,8 +71,8 @@ impl Validity {
             validators: [(Epoch(0), founders.clone())].into(),
             members: [(Epoch(0), founders)].into(),
             dice_keys: Vec::new(),
-            blocks: BTreeMap::new(),
-            subscribed: BTreeSet::new(),
+            blocks: SortedMap::new(),
+            subscribed: SortedSet::new(),
             held: None,
             held_up_to: None,
         }

@@ -3,9 +3,10 @@
 //! A node's notice names only the offence. The votes are found among those that the accuser has
 //! received, which only the nodes of small networks report, or else in an accusation on the chain.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bitcraps_protocol::chain::{self, Body, Operation};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Block, Evidence, Vote};
 use bitcraps_protocol::identity::PeerId;
 
@@ -18,13 +19,13 @@ const RECENT_VOTES: usize = 256;
 #[derive(Clone, Debug, Default)]
 pub struct Accusations {
     /// By the accused node.
-    pub(crate) first: BTreeMap<u16, Accusation>,
+    pub(crate) first: SortedMap<u16, Accusation>,
     /// The latest votes of each faulty validator.
-    heard: BTreeMap<u16, VecDeque<(Vote, Arrivals)>>,
+    heard: SortedMap<u16, VecDeque<(Vote, Arrivals)>>,
 }
 
 /// When each node first received a vote, in microseconds.
-type Arrivals = BTreeMap<u16, u64>;
+type Arrivals = SortedMap<u16, u64>;
 
 /// A node's claim that it has evidence against a validator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,7 +71,7 @@ impl Accusations {
         if recent.len() == RECENT_VOTES {
             recent.pop_front();
         }
-        recent.push_back((vote, BTreeMap::from([(node, now)])));
+        recent.push_back((vote, SortedMap::from([(node, now)])));
     }
 
     /// Takes the missing votes from the accusations in a final block.

@@ -1,12 +1,13 @@
 //! The frames of a timeline, each with its bytes and its outcome. The log is bounded: of a whole
 //! run it keeps the last frames, and of a window the first.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 
 use super::is_window;
 use crate::network::{Fate, Traffic};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::LinkId;
 
 /// Maximum number of frames in the log.
@@ -66,7 +67,7 @@ pub struct Frames {
     /// When the frames of a window filled the log, in microseconds.
     pub(crate) full_at: Option<u64>,
     /// The frames that may still arrive, by their number in the log.
-    pending: BTreeSet<(LinkId, u64)>,
+    pending: SortedSet<(LinkId, u64)>,
     bytes: usize,
     /// The network's counters after the previous frame. Their change tells a frame's faults.
     traffic: Traffic,

@@ -8,13 +8,14 @@ mod frames;
 pub(crate) mod notes;
 mod overview;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::time::Duration;
 
 use bitcraps_protocol::block::BlockHash;
 use bitcraps_protocol::cluster::edge_of;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Statement, Vote};
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::LinkId;
@@ -185,7 +186,7 @@ pub struct Timeline {
     /// When each roll was first settled, in microseconds and in order.
     pub roll_times: Vec<u64>,
     /// The last votes of each node.
-    pub recent_votes: BTreeMap<u16, VecDeque<SaidVote>>,
+    pub recent_votes: SortedMap<u16, VecDeque<SaidVote>>,
 }
 
 /// Maximum lengths of the lists in a timeline.

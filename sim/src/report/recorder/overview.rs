@@ -1,10 +1,11 @@
 //! Summaries of a whole run whose size does not depend on its length: the height of every node and
 //! the traffic at regular times, and the latencies of blocks.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bitcraps_protocol::block::BlockHash;
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Round;
 
 /// Maximum number of columns. When it is reached, their interval doubles.
@@ -62,7 +63,7 @@ pub struct Overview {
     pub(crate) blocks: Series,
     /// The time, the first node and the dice of the first settled rolls.
     pub(crate) first_rolls: Vec<(u64, u16, (u8, u8))>,
-    last_settled: BTreeMap<TableId, Round>,
+    last_settled: SortedMap<TableId, Round>,
     proposals: VecDeque<(BlockHash, u64)>,
 }
 
@@ -74,7 +75,7 @@ impl Default for Overview {
             current: Column::default(),
             blocks: Series::default(),
             first_rolls: Vec::new(),
-            last_settled: BTreeMap::new(),
+            last_settled: SortedMap::new(),
             proposals: VecDeque::new(),
         }
     }

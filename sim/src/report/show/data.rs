@@ -1,8 +1,7 @@
 //! The data of a page, as `page/src/types.js` declares it. Times are in microseconds. Long lists are
 //! tuples, to keep the page small.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use serde::Serialize;
 
 use super::decode::Decoder;
@@ -224,7 +223,7 @@ fn faults(report: &RunReport, timeline: &Timeline) -> Vec<(u64, Option<u16>, Str
 }
 
 fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
-    let (mut outages, mut down) = (Vec::new(), BTreeMap::new());
+    let (mut outages, mut down) = (Vec::new(), SortedMap::new());
     for it in &timeline.processes {
         if it.kind == Kind::Stop {
             down.insert(it.node, it.at);
@@ -237,7 +236,7 @@ fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
 }
 
 fn partitions(timeline: &Timeline, end: u64) -> Vec<Partition<'_>> {
-    let (mut partitions, mut active) = (Vec::<Partition<'_>>::new(), BTreeMap::new());
+    let (mut partitions, mut active) = (Vec::<Partition<'_>>::new(), SortedMap::new());
     for (at, fault) in &timeline.faults {
         if let TimedFault::Cut { id, .. } | TimedFault::Heal { id } = fault
             && let Some(index) = active.remove(id)
@@ -299,7 +298,7 @@ impl Messages {
             envelopes: Vec::new(),
         };
         let mut decoder = Decoder::new(&report.config.link, frames.list.iter());
-        let (mut contents, mut envelopes) = (BTreeMap::new(), BTreeMap::new());
+        let (mut contents, mut envelopes) = (SortedMap::new(), SortedMap::new());
         let mut field_bytes = 0;
         for frame in frames.list.iter().rev() {
             let (payload, envelope) = decoder.unwrap(frame);

@@ -2,8 +2,7 @@
 //! packet) by their wire format, and leaves the message inside to the core's decoder. Encrypted
 //! records are only named: the simulator does not have the keys of a session.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::simulation::Packet;
@@ -43,9 +42,9 @@ pub(super) enum Payload {
 pub(super) struct Decoder<'a> {
     link: &'a LinkConfig,
     /// Every recorded datagram, by its number on its link.
-    datagrams: BTreeMap<(LinkId, u16), &'a Bytes>,
+    datagrams: SortedMap<(LinkId, u16), &'a Bytes>,
     /// The frames that were joined from several datagrams, by the number of the first.
-    joined: BTreeMap<(LinkId, u16), Option<(Bytes, u16)>>,
+    joined: SortedMap<(LinkId, u16), Option<(Bytes, u16)>>,
 }
 
 impl<'a> Decoder<'a> {
@@ -53,7 +52,7 @@ impl<'a> Decoder<'a> {
         let datagrams = frames
             .filter(|_| link.datagram)
             .filter_map(|frame| Some(((frame.link, number(&frame.bytes)?), &frame.bytes)));
-        Self { link, datagrams: datagrams.collect(), joined: BTreeMap::new() }
+        Self { link, datagrams: datagrams.collect(), joined: SortedMap::new() }
     }
 
     /// Returns what a frame carries, and how: as gossip, or as a part of something longer.
@@ -139,7 +138,7 @@ fn number(datagram: &[u8]) -> Option<u16> {
 
 /// Returns the frame that starts with datagram `first`, and the number of its datagrams.
 fn join(
-    datagrams: &BTreeMap<(LinkId, u16), &Bytes>,
+    datagrams: &SortedMap<(LinkId, u16), &Bytes>,
     link: LinkId,
     first: u16,
 ) -> Option<(Bytes, u16)> {

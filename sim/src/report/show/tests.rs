@@ -1,5 +1,4 @@
-use std::collections::BTreeSet;
-
+use bitcraps_protocol::collections::SortedSet;
 use serde_json::Value;
 
 use super::describe::Topic;
@@ -34,7 +33,7 @@ fn data_in(page: &str) -> Value {
 }
 
 /// Returns the summaries of all frames, with their topics.
-fn summaries(outcome: &RunOutcome) -> BTreeSet<(Topic, String)> {
+fn summaries(outcome: &RunOutcome) -> SortedSet<(Topic, String)> {
     let (report, timeline) = (&outcome.report, outcome.timeline.as_ref().unwrap());
     let data = Data::new(
         Header::new(report, &Requested::default(), Some(timeline), None),
@@ -91,7 +90,7 @@ fn every_frame_of_honest_nodes_on_clear_links_is_decoded() {
         let summaries = summaries(&recorded(&config));
         let malformed: Vec<_> = summaries.iter().filter(|it| it.1.contains("Malformed")).collect();
         assert_eq!(malformed, Vec::<&(Topic, String)>::new());
-        let topics: BTreeSet<Topic> = summaries.iter().map(|it| it.0).collect();
+        let topics: SortedSet<Topic> = summaries.iter().map(|it| it.0).collect();
         for topic in [Topic::Proposal, Topic::Notarize, Topic::Finalize, Topic::Transaction] {
             assert!(topics.contains(&topic), "{topic:?}");
         }
@@ -102,7 +101,7 @@ fn every_frame_of_honest_nodes_on_clear_links_is_decoded() {
 fn frames_on_encrypted_links_are_not_decoded() {
     let mut config = RunConfig { faulty_ms: 100, stabilises_ms: 100, ..config() };
     config.link.clear = false;
-    let topics: BTreeSet<Topic> = summaries(&recorded(&config)).iter().map(|it| it.0).collect();
+    let topics: SortedSet<Topic> = summaries(&recorded(&config)).iter().map(|it| it.0).collect();
     assert_eq!(topics, [Topic::Link, Topic::Encrypted].into());
 }
 

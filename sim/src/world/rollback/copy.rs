@@ -1,9 +1,9 @@
 //! Backups of the validators' disks, and the ways in which people put them back.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use bitcraps_protocol::block::{BlockHash, View};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Position, Record};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
@@ -39,7 +39,7 @@ impl fmt::Display for Method {
 pub(crate) struct Backup {
     number: u8,
     /// Each disk, and whether its node had lost an earlier journal.
-    disks: BTreeMap<usize, (Disk, bool)>,
+    disks: SortedMap<usize, (Disk, bool)>,
     /// The host's final block, and the ends of the epochs before it.
     tip: BlockHash,
     view: View,

@@ -1,9 +1,8 @@
 //! Observes a run with branches, for its checks and for the figures and events of its report.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{Body, Operation, TableId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Certificate, Decided};
 use bitcraps_protocol::event::{Notice, Record};
 use bitcraps_protocol::identity::PeerId;
@@ -19,13 +18,13 @@ pub(in crate::world) struct History {
     pub(super) branches: Branches,
     has_begun: bool,
     /// The peers that each process, by node and life, was linked to before it had any block.
-    pub(super) early_links: BTreeSet<((usize, u32), PeerId)>,
+    pub(super) early_links: SortedSet<((usize, u32), PeerId)>,
     /// The highest view that each node has reached with its present disk.
-    pub(super) views: BTreeMap<usize, View>,
+    pub(super) views: SortedMap<usize, View>,
     /// The highest view of all branches.
     pub(super) highest_view: View,
-    rolls: BTreeSet<(TableId, View)>,
-    nullified: BTreeSet<View>,
+    rolls: SortedSet<(TableId, View)>,
+    nullified: SortedSet<View>,
 }
 
 impl World {

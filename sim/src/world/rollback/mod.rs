@@ -13,10 +13,10 @@ mod quorum;
 mod small;
 mod step;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bitcraps_protocol::block::{BlockHash, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::node::{HaltCause, Node, Status};
 use bitcraps_protocol::rng::Rng;
 
@@ -50,10 +50,10 @@ struct Rollback<'a> {
     host: usize,
     /// The number of faults that the validators tolerate. Unless it is zero, they do not change.
     faults: usize,
-    backups: BTreeMap<u8, Backup>,
+    backups: SortedMap<u8, Backup>,
     last_backup: u8,
     /// The validators that wait for their restore.
-    diskless: BTreeSet<usize>,
+    diskless: SortedSet<usize>,
     /// The validators that kept their disks at the last loss.
     intact: Vec<usize>,
     /// The view at the last loss of disks, if a quorum kept running.
@@ -94,9 +94,9 @@ pub(super) fn run(world: &mut World) -> Result<(), Violation> {
         rng: rng.fork("steps"),
         host,
         faults,
-        backups: BTreeMap::new(),
+        backups: SortedMap::new(),
         last_backup: 0,
-        diskless: BTreeSet::new(),
+        diskless: SortedSet::new(),
         intact: Vec::new(),
         unbroken_view: None,
         is_unsettled: false,
@@ -338,7 +338,7 @@ impl Rollback<'_> {
         &mut self,
         mut missing: impl FnMut(&mut Self) -> Option<String>,
     ) -> Result<(), Violation> {
-        let all: BTreeSet<usize> = (0..self.world.nodes.len()).collect();
+        let all: SortedSet<usize> = (0..self.world.nodes.len()).collect();
         let mut deadline = Deadline::new(self.world, &all, WAIT_US);
         while let Some(what) = missing(self) {
             self.advise_validators()?;

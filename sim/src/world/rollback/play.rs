@@ -1,8 +1,7 @@
 //! What the host and the players do between two rollbacks.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::{Accusation, Change, Operation, ValidatorCard};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::event::{Command, CommandId};
@@ -78,7 +77,7 @@ impl Rollback<'_> {
         self.operate(self.host, Operation::Propose { change: change.clone().into() });
         // Only a pending approval delays the next one. An older command that cannot be executed may
         // stay pending until the approval overtakes it.
-        let mut submitted = BTreeMap::new();
+        let mut submitted = SortedMap::new();
         self.wait(|script| {
             if script.host().state().meta().epoch > epoch {
                 return None;

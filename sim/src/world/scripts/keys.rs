@@ -1,8 +1,7 @@
 //! Scripts in which members of a private network need a fallback to learn its key.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::keyring::GRACE;
@@ -67,13 +66,13 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Lets the validators among `members` replace the newest key of these nodes.
-fn rotate(world: &mut World, members: &BTreeSet<usize>) -> Result<(), Violation> {
+fn rotate(world: &mut World, members: &SortedSet<usize>) -> Result<(), Violation> {
     let version = members.iter().map(|node| key_version(world, *node)).max().unwrap_or(0) + 1;
     let mut rotation = Rotation::new(world, members, version);
     wait_for(world, |world| rotation.advance(world).is_none()).map(drop)
 }
 
 /// Returns those of `nodes` that are sound and running.
-fn running(world: &World, nodes: impl Iterator<Item = usize>) -> BTreeSet<usize> {
+fn running(world: &World, nodes: impl Iterator<Item = usize>) -> SortedSet<usize> {
     nodes.filter(|node| world.is_sound(*node) && world.node(*node).is_some()).collect()
 }

@@ -1,10 +1,10 @@
 //! The waits while leaders fail on purpose, and until they lead again once they stop; and the
 //! waits while they use up the timeout.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::collections::SortedSet;
 
 use super::bound::{BLOCK_REQUEST, FETCH, REVIEW, timer};
 use super::outages::ADAPTING_ROUNDS;
@@ -118,7 +118,7 @@ impl Calm<'_> {
         let count = self.validators().len();
         // Block time lags by a pause, and each round takes at least two views.
         let bound = self.bound().and(REVIEW).times(count as u32, pause).blocks(4 * count as u32);
-        let mut leaders = BTreeSet::new();
+        let mut leaders = SortedSet::new();
         let start = self.world.now;
         let first = final_view(self.world, seat.player);
         while leaders.len() < count && self.world.now.since(start) <= bound.total() {

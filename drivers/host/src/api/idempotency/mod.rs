@@ -11,7 +11,6 @@ mod key;
 mod recall;
 mod store;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,6 +18,7 @@ use std::time::Duration;
 use bitcraps_api::{CauseCode, Code, Effect, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{CommandError, Notice};
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_protocol::time::Time;
@@ -50,7 +50,7 @@ pub(super) struct Deduplicator {
     /// Opened on first use.
     store: Option<Store>,
     /// Transactions that are pending in the node.
-    watched: BTreeMap<ScopedKey, TransactionId>,
+    watched: SortedMap<ScopedKey, TransactionId>,
     /// Unlike `Instant`, it advances during suspend, which would otherwise look like a jump.
     monotonic: Clock,
     /// The height up to which the node has continued the chain on which it stored its outcomes. It
@@ -96,7 +96,7 @@ impl Deduplicator {
             is_light,
             path,
             store: None,
-            watched: BTreeMap::new(),
+            watched: SortedMap::new(),
             monotonic: Clock::start(),
             expiry: Expiry::new(unix_ms()),
             continued,

@@ -1,13 +1,13 @@
 //! The durable map from idempotency keys to transactions: a log of changes, held in memory and
 //! rewritten when most of it is obsolete. Its format is in `protocol/docs/formats.md`.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{SignedTransaction, TableId, TransactionId};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use bitcraps_store::files;
@@ -28,14 +28,14 @@ const SLACK_LINES: usize = 256;
 
 pub(super) struct Store {
     path: PathBuf,
-    scopes: BTreeMap<Option<String>, BTreeMap<Hash, Record>>,
+    scopes: SortedMap<Option<String>, SortedMap<Hash, Record>>,
     /// `None` if the file is missing or may end in a partial line, so that it must be rewritten.
     log: Option<File>,
     lines: usize,
     /// Whether the file has expired keys, or the copies of a restore.
     has_excess: bool,
     /// The refusals of earlier runs, which have not changed since.
-    old_refusals: BTreeSet<TransactionId>,
+    old_refusals: SortedSet<TransactionId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,11 +151,11 @@ impl Store {
     pub(super) fn open(path: &Path) -> io::Result<Self> {
         let empty = || Self {
             path: path.into(),
-            scopes: BTreeMap::new(),
+            scopes: SortedMap::new(),
             log: None,
             lines: 0,
             has_excess: false,
-            old_refusals: BTreeSet::new(),
+            old_refusals: SortedSet::new(),
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -216,7 +216,7 @@ impl Store {
     }
 
     pub(super) fn has_transaction(&self, id: TransactionId) -> bool {
-        self.scopes.values().flat_map(BTreeMap::values).any(|record| record.id == id)
+        self.scopes.values().flat_map(SortedMap::values).any(|record| record.id == id)
     }
 
     pub(super) fn find(&self, id: TransactionId) -> Option<(ScopedKey, &Record)> {
@@ -234,7 +234,7 @@ impl Store {
 
     pub(super) fn has_room_for(&self, key: &ScopedKey) -> bool {
         let limit = if key.plugin.is_some() { PLUGIN_KEYS } else { OWNER_KEYS };
-        self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
+        self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, SortedMap::len) < limit
     }
 
     /// Removes the expired keys from memory, except those whose transaction `is_pending` here, or
@@ -271,7 +271,7 @@ impl Store {
         if self.scopes.is_empty() {
             return Ok(());
         }
-        for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
+        for record in self.scopes.values_mut().flat_map(SortedMap::values_mut) {
             record.created_ms = jump.date_after(record.created_ms);
         }
         self.log = None;
@@ -284,7 +284,7 @@ impl Store {
         if changes.is_empty() {
             return Ok(());
         }
-        let keys: usize = self.scopes.values().map(BTreeMap::len).sum();
+        let keys: usize = self.scopes.values().map(SortedMap::len).sum();
         // A full log is closed first, because Windows cannot replace an open file.
         let mut log = match self.log.take().filter(|_| self.lines < 2 * keys + SLACK_LINES) {
             Some(log) => log,

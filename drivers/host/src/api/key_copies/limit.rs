@@ -3,11 +3,11 @@
 //! A guesser cannot be told from a returning player, so the overall limit never refuses a source's
 //! first guess of a window. A flood then slows other sources down, but does not lock them out.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use bitcraps_api::gateway::RelayKey;
 use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::net::client::limit_key;
 
@@ -45,7 +45,7 @@ impl From<IpAddr> for Source {
 pub(super) struct GuessLimit {
     window: u64,
     total: u32,
-    counts: BTreeMap<Source, u32>,
+    counts: SortedMap<Source, u32>,
 }
 
 impl GuessLimit {

@@ -11,12 +11,12 @@ mod limit;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::key_copy::{Recipient, seal_return};
 use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Hash;
@@ -54,10 +54,10 @@ pub(super) struct KeyCopies {
     code_secret: [u8; 32],
     challenge: [u8; 16],
     /// The hashes of the deposits that were made with the current challenge.
-    used: BTreeSet<Hash>,
+    used: SortedSet<Hash>,
     /// The time of the latest request for each copy.
-    waiting: BTreeMap<PeerId, u64>,
-    approvals: BTreeMap<PeerId, Approval>,
+    waiting: SortedMap<PeerId, u64>,
+    approvals: SortedMap<PeerId, Approval>,
     guesses: GuessLimit,
 }
 
@@ -119,9 +119,9 @@ impl KeyCopies {
             code_secret: rng.bytes32(),
             rng,
             challenge,
-            used: BTreeSet::new(),
-            waiting: BTreeMap::new(),
-            approvals: BTreeMap::new(),
+            used: SortedSet::new(),
+            waiting: SortedMap::new(),
+            approvals: SortedMap::new(),
             guesses: GuessLimit::default(),
         }
     }

@@ -3,7 +3,6 @@
 //! The node signs the operations, so its key never enters a browser. A link's secret exists only
 //! in memory, and only once it has been requested.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bitcraps_api::group::GroupRenewal;
@@ -12,6 +11,7 @@ use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::{OperationRequest, PersonView, parse_peer};
 use bitcraps_protocol::chain::game::{Game, GameRejection};
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::{Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{NightId, Stage};
@@ -342,7 +342,7 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
     let seated = seated.map(|key| PersonView::new(key, labels.label(&key)));
     let members = view.overall.players.iter().map(|row| &row.player);
     let known = members.chain(&view.removed).chain(&view.muted).cloned().chain(seated);
-    let players: BTreeMap<_, _> = known
+    let players: SortedMap<_, _> = known
         .filter(|it| it.peer != view.host.peer)
         .map(|it| ((it.called.to_lowercase(), it.peer.clone()), it))
         .collect();

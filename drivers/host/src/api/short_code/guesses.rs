@@ -3,11 +3,11 @@
 //! It allows 4,380 guesses in 12 hours and 31.5 million in ten years. With 21⁸ codes, a guesser's
 //! chance is 1 in 8.6 million and 1 in 1,199. A restart allows one more burst.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::net::client::limit_key;
 
@@ -22,7 +22,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(600);
 pub(in crate::api) struct GuessLimit {
     total: Option<Instant>,
     /// Only counted guesses add an entry, so [`TOTAL`] bounds the size.
-    addresses: BTreeMap<IpAddr, Instant>,
+    addresses: SortedMap<IpAddr, Instant>,
     warned: Option<Instant>,
 }
 

@@ -1,7 +1,8 @@
 //! Limits the number of incoming connections.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
+
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::net::client::limit_key;
 use crate::sys::sync::{Arc, Mutex, lock};
@@ -11,7 +12,7 @@ use crate::sys::sync::{Arc, Mutex, lock};
 pub struct ConnectionLimiter {
     max: usize,
     max_per_source: usize,
-    taken: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
+    taken: Arc<Mutex<SortedMap<IpAddr, usize>>>,
 }
 
 /// A permit for one connection, released on drop.
@@ -23,7 +24,7 @@ pub struct ConnectionPermit {
 impl ConnectionLimiter {
     /// Creates a limiter for `max` connections, with `max_per_source` from any one source.
     pub fn new(max: usize, max_per_source: usize) -> Self {
-        Self { max, max_per_source, taken: Arc::new(Mutex::new(BTreeMap::new())) }
+        Self { max, max_per_source, taken: Arc::new(Mutex::new(SortedMap::new())) }
     }
 
     /// Acquires a permit for a connection from `address`, or returns `None` if a limit is reached.

@@ -90,7 +90,6 @@ fn is_colourful() -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
 
     #[test]

@@ -1,15 +1,16 @@
 //! Keeps recent diagnostics. A flood evicts only its own kind and reason, so rare ones stay.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bitcraps_api::DiagnosticView;
+use bitcraps_protocol::collections::SortedMap;
 
 const CAPACITY: usize = 300;
 
 /// The diagnostics of each kind and reason, with their sequence numbers.
 #[derive(Default)]
 pub(super) struct Recent {
-    groups: BTreeMap<(String, String), VecDeque<(u64, DiagnosticView)>>,
+    groups: SortedMap<(String, String), VecDeque<(u64, DiagnosticView)>>,
     next: u64,
 }
 

@@ -1,10 +1,10 @@
 //! Collects the core's diagnostics on the node's thread: logs, counts and publishes them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::node::{Node, Status};
@@ -22,7 +22,7 @@ pub(crate) struct Recorder {
     diagnosis: Arc<Diagnosis>,
     metrics: Arc<Metrics>,
     /// The rate limits by kind, reason and subject, which are all bounded.
-    throttles: BTreeMap<(&'static str, &'static str, Option<u16>), Throttle>,
+    throttles: SortedMap<(&'static str, &'static str, Option<u16>), Throttle>,
     syncs: SyncTimes,
     blocks: BlockTimes,
 }
@@ -32,7 +32,7 @@ impl Recorder {
         Self {
             diagnosis,
             metrics,
-            throttles: BTreeMap::new(),
+            throttles: SortedMap::new(),
             syncs: SyncTimes::default(),
             blocks: BlockTimes::default(),
         }

@@ -1,9 +1,9 @@
 //! Describes stalls, and logs each at its start, rarely while it lasts, and at its end.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_api::StallView;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::diagnostic::{Stall, StallCause};
 use bitcraps_protocol::time::Time;
 
@@ -97,7 +97,7 @@ fn describe(cause: StallCause, waited: Duration, description: String) -> StallVi
 pub(super) struct StallLog {
     node: String,
     /// The rate limit for new stalls, by cause.
-    starts: BTreeMap<String, Throttle>,
+    starts: SortedMap<String, Throttle>,
     current: Option<Episode>,
 }
 
@@ -106,14 +106,14 @@ struct Episode {
     noticed: Time,
     waited_before: Duration,
     /// The rate limit for reminders, for each cause so far.
-    reminders: BTreeMap<String, Throttle>,
+    reminders: SortedMap<String, Throttle>,
     /// The cause that was logged last.
     logged: Option<String>,
 }
 
 impl StallLog {
     pub(super) const fn new(node: String) -> Self {
-        Self { node, starts: BTreeMap::new(), current: None }
+        Self { node, starts: SortedMap::new(), current: None }
     }
 
     /// Takes a periodic sample. A stall must last for two, because a machine that wakes up from
@@ -126,7 +126,7 @@ impl StallLog {
             self.current = Some(Episode {
                 noticed: now,
                 waited_before: Duration::from_millis(*waited_ms),
-                reminders: BTreeMap::new(),
+                reminders: SortedMap::new(),
                 logged: None,
             });
             return;

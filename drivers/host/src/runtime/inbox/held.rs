@@ -1,9 +1,10 @@
 //! Flow control for clients that ignore refusals. Their frames are held here until the node has
 //! capacity. Their links are not read meanwhile, so backpressure reaches the sender.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -14,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The frames that are held back, by link. Each link has at most as many as its credit allowed.
 #[derive(Default)]
-pub(crate) struct HeldFrames(BTreeMap<LinkId, Backlog>);
+pub(crate) struct HeldFrames(SortedMap<LinkId, Backlog>);
 
 struct Backlog {
     frames: VecDeque<Bytes>,

@@ -8,13 +8,13 @@
 mod held;
 mod queue;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TransactionId;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{Command, Direction, Endpoint, Event, LinkId, LinkKind, Notice};
 use bitcraps_protocol::light::{Proven, Query, QueryError};
 use bitcraps_protocol::night::{Dossier, NightId, Record};
@@ -141,7 +141,7 @@ pub enum Taken {
 pub struct Inbox {
     shared: Arc<Shared>,
     /// The credit used by the last batch, per link.
-    lent: BTreeMap<LinkId, Load>,
+    lent: SortedMap<LinkId, Load>,
     /// Links that went down in the last batch.
     gone: Vec<LinkId>,
     /// When each input of the last batch arrived.
@@ -158,7 +158,7 @@ pub(crate) struct Shared {
     pub(crate) gateways: Gateways,
     pub(crate) listeners: Listeners,
     /// The open links of pages.
-    pub(crate) page_links: Mutex<BTreeMap<LinkId, Heartbeat>>,
+    pub(crate) page_links: Mutex<SortedMap<LinkId, Heartbeat>>,
     pub(crate) services: Services,
     pub(crate) writes: PendingWrites,
     pub(crate) phase: Phase,
@@ -175,7 +175,7 @@ struct State {
     queue: Queue<(Instant, Input)>,
     /// The number of local requests in `queue`.
     requests: usize,
-    links: BTreeMap<LinkId, LinkState>,
+    links: SortedMap<LinkId, LinkState>,
     last_link: u64,
     /// The loop waits for an input and has not been notified. Notifying costs a system call.
     is_waiting: bool,
@@ -208,7 +208,7 @@ impl Inbox {
     pub fn new() -> Self {
         Self {
             shared: Arc::default(),
-            lent: BTreeMap::new(),
+            lent: SortedMap::new(),
             gone: Vec::new(),
             arrivals: Vec::new(),
         }
@@ -249,7 +249,7 @@ impl Inbox {
     }
 
     /// Sets the link priorities. Omitted links get the default.
-    pub(crate) fn prioritize(&self, priorities: BTreeMap<LinkId, Priority>) {
+    pub(crate) fn prioritize(&self, priorities: SortedMap<LinkId, Priority>) {
         lock(&self.shared.state).queue.prioritize(priorities);
     }
 

@@ -4,8 +4,9 @@
 //! filled by [`Priority`], so that votes do not wait behind transactions, and round-robin among
 //! links of equal priority. The inputs of one link always stay in order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::LinkId;
 
 /// The minimum share of each priority in a batch, which prevents starvation.
@@ -29,10 +30,10 @@ pub(super) type Source = Option<LinkId>;
 /// Waiting inputs by source.
 pub(super) struct Queue<T> {
     /// The inputs of each source that has any, numbered in the order of arrival.
-    sources: BTreeMap<Source, VecDeque<(u64, T)>>,
+    sources: SortedMap<Source, VecDeque<(u64, T)>>,
     /// The round-robin order of these sources, per priority.
     turns: [VecDeque<Source>; 3],
-    priorities: BTreeMap<LinkId, Priority>,
+    priorities: SortedMap<LinkId, Priority>,
     arrivals: u64,
     len: usize,
 }
@@ -50,7 +51,7 @@ impl<T> Queue<T> {
     }
 
     /// Replaces the priorities of all links. Each applies from the link's next turn.
-    pub(super) fn prioritize(&mut self, priorities: BTreeMap<LinkId, Priority>) {
+    pub(super) fn prioritize(&mut self, priorities: SortedMap<LinkId, Priority>) {
         self.priorities = priorities;
     }
 

@@ -1,11 +1,11 @@
 //! Counters, histograms and gauges that the node's thread updates.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::State;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{CommandError, Fault, Notice, Suspicion};
 use bitcraps_protocol::node::Node;
@@ -99,9 +99,9 @@ pub(crate) struct Counters {
 #[derive(Default)]
 struct Views {
     offset: super::clock_offset::ClockOffset,
-    entered: BTreeMap<View, Instant>,
+    entered: SortedMap<View, Instant>,
     /// Views whose outcome is undecided.
-    open: BTreeSet<View>,
+    open: SortedSet<View>,
     /// The newest final block, and this machine's clock when it became final.
     last: Option<(Height, u64)>,
 }

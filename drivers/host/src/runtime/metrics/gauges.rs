@@ -1,9 +1,9 @@
 //! Metrics derived from the node's status, refreshed on each scrape.
 
-use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bitcraps_api::gateway::{IROH_TRANSPORT, PAGE_TRANSPORT};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::node::Status;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -254,5 +254,5 @@ fn role(status: &Status) -> &'static str {
 
 /// Returns the number of validators that the node reaches, itself included.
 fn reached(status: &Status) -> u64 {
-    present(status).chain(status.validator).collect::<BTreeSet<u16>>().len() as u64
+    present(status).chain(status.validator).collect::<SortedSet<u16>>().len() as u64
 }

@@ -8,12 +8,13 @@ mod actions;
 mod inputs;
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::io;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::IrohEndpoint;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::event::{CommandId, Endpoint, Event, LinkId};
 use bitcraps_protocol::light::RequestId;
 use bitcraps_protocol::node::{AnyNode, Status};
@@ -97,15 +98,15 @@ pub(crate) struct Loop {
     wall_clock_at: Time,
     /// Whether a tick was due when the last turn ran out of time. A tick may execute a block.
     is_tick_postponed: bool,
-    sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
+    sinks: SortedMap<LinkId, Box<dyn LinkSink>>,
     /// Outbound links whose handshake is incomplete.
-    opening: BTreeMap<LinkId, Endpoint>,
+    opening: SortedMap<LinkId, Endpoint>,
     /// Only the first run of a restored node has one.
     displacement: Option<Displacement>,
     held: HeldFrames,
-    dialers: BTreeMap<u8, Dialer>,
+    dialers: SortedMap<u8, Dialer>,
     observers: Vec<Observer>,
-    proof_replies: BTreeMap<RequestId, ProofReply>,
+    proof_replies: SortedMap<RequestId, ProofReply>,
     /// Callbacks of the commands that have no result yet. A transaction may be submitted twice.
     submit_replies: Vec<(CommandId, Reply)>,
     /// Results of actions performed on this thread, handled in the next turn. Bounded by the
@@ -161,13 +162,13 @@ impl Loop {
             publish_from: now,
             wall_clock_at: now,
             is_tick_postponed: false,
-            sinks: BTreeMap::new(),
-            opening: BTreeMap::new(),
+            sinks: SortedMap::new(),
+            opening: SortedMap::new(),
             displacement: None,
             held: HeldFrames::default(),
-            dialers: BTreeMap::new(),
+            dialers: SortedMap::new(),
             observers: Vec::new(),
-            proof_replies: BTreeMap::new(),
+            proof_replies: SortedMap::new(),
             submit_replies: Vec::new(),
             completions: Vec::new(),
             arrived: None,

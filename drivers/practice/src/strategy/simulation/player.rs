@@ -1,8 +1,8 @@
 //! Plays sessions of a strategy at a private table, and tallies them.
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::hand::{Hand, RefusalReason};
 use bitcraps_protocol::craps::{Bet, Call, Chips, Dice, Rules, Settlement, TableError};
 use bitcraps_protocol::rng::Rng;
@@ -20,7 +20,7 @@ pub(super) struct Player<'a> {
     fresh: Hand,
     rng: Rng,
     /// A cache of the accepted odds by flat bet, which are slow to compute.
-    odds: BTreeMap<Kind, Option<Stakes>>,
+    odds: SortedMap<Kind, Option<Stakes>>,
     /// Buffers for the bets that are up, and for those that are missing.
     up: Vec<(Bet, Chips)>,
     missing: Vec<(usize, Bet, Chips)>,
@@ -38,7 +38,7 @@ impl<'a> Player<'a> {
             plan,
             fresh,
             rng: Rng::new(seed),
-            odds: BTreeMap::new(),
+            odds: SortedMap::new(),
             up: Vec::new(),
             missing: Vec::new(),
             tally: Tally::default(),
@@ -212,7 +212,7 @@ fn net(hand: &Hand) -> i64 {
 
 /// Returns the amounts that the table would add to `bet`, from `cache` if it is an odds bet.
 fn stakes(
-    cache: &mut BTreeMap<Kind, Option<Stakes>>,
+    cache: &mut SortedMap<Kind, Option<Stakes>>,
     hand: &Hand,
     up: &[(Bet, Chips)],
     bet: Bet,

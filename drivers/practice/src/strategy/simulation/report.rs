@@ -1,7 +1,6 @@
 //! Summary statistics of a simulation.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::odds::Odds;
 use bitcraps_protocol::craps::{Number, Rules};
 use serde::Serialize;
@@ -60,7 +59,7 @@ pub struct Report {
     /// percent; `None` without a win goal or a complete session.
     pub goal_before_ruin_percent: Option<Interval>,
     /// The number of hands by net result.
-    pub results: BTreeMap<i64, u64>,
+    pub results: SortedMap<i64, u64>,
     /// The complete sessions that stopped early; `None` without a stop-loss or win goal.
     pub stops: Option<Stops>,
     /// The lines that were not played as written in these hands.
@@ -140,7 +139,7 @@ impl Report {
                 high: percent(mean.low)?,
             })
         };
-        let ends = |nets: &BTreeMap<i64, u64>| {
+        let ends = |nets: &SortedMap<i64, u64>| {
             [nets.first_key_value(), nets.last_key_value()]
                 .map(|end| end.map_or(0, |(net, _)| *net))
         };
@@ -177,7 +176,7 @@ impl Report {
 
 impl Computed {
     /// Returns `None` if the edge of a bet cannot be computed.
-    fn of(made: &BTreeMap<Kind, u64>, rules: &Rules) -> Option<Self> {
+    fn of(made: &SortedMap<Kind, u64>, rules: &Rules) -> Option<Self> {
         let mut sum = Self { bet: 0.0, kept: 0.0 };
         for ((bet, stake, point), count) in made {
             let odds = Odds::of_stake(*bet, rules, Some(*stake), point.unwrap_or(Number::Six))?;
@@ -191,7 +190,7 @@ impl Computed {
 }
 
 /// Returns the `percent`th percentile of a histogram.
-fn quantile<K: Copy + Default>(counts: &BTreeMap<K, u64>, percent: u64) -> K {
+fn quantile<K: Copy + Default>(counts: &SortedMap<K, u64>, percent: u64) -> K {
     let all: u64 = counts.values().sum();
     let mut left = u128::from(all) * u128::from(percent) / 100;
     for (value, count) in counts {
@@ -209,12 +208,12 @@ mod tests {
 
     #[test]
     fn quantiles_count_every_value() {
-        let counts: BTreeMap<i64, u64> = [(-10, 50), (0, 45), (100, 5)].into();
+        let counts: SortedMap<i64, u64> = [(-10, 50), (0, 45), (100, 5)].into();
         assert_eq!(
             [5, 49, 50, 94, 95, 100].map(|at| quantile(&counts, at)),
             [-10, -10, 0, 0, 100, 100]
         );
-        assert_eq!(quantile(&BTreeMap::<i64, u64>::new(), 50), 0);
+        assert_eq!(quantile(&SortedMap::<i64, u64>::new(), 50), 0);
     }
 
     #[test]

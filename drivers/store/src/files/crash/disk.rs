@@ -1,8 +1,8 @@
 //! The durable and the current content of a tree, and the choices that a power cut has between them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::rng::Rng;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ pub(super) enum Kind {
 
 /// A directory and a name in it.
 pub(super) type Name = (Id, String);
-pub(super) type Names = BTreeMap<Name, Id>;
+pub(super) type Names = SortedMap<Name, Id>;
 
 /// An atomic change of names: a creation, a removal, or both for a rename.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,13 +76,13 @@ struct Node {
 
 #[derive(Debug, Default)]
 pub(super) struct Disk {
-    nodes: BTreeMap<Id, Node>,
+    nodes: SortedMap<Id, Node>,
     synced: Names,
     pub(super) current: Names,
     /// The changes that lead from the synced names to the current ones.
     pending: Vec<Naming>,
     /// The ids that have changed since the last call of `states`.
-    recent: BTreeSet<Id>,
+    recent: SortedSet<Id>,
     pub(super) next: Id,
     versions: u64,
 }
@@ -90,7 +90,7 @@ pub(super) struct Disk {
 /// The choices of one power cut.
 #[derive(Clone)]
 struct Outcome {
-    fates: BTreeMap<Id, Fate>,
+    fates: SortedMap<Id, Fate>,
     /// Whether each pending change of names is present.
     present: Vec<bool>,
 }
@@ -135,7 +135,7 @@ impl Disk {
             return;
         }
         // A rename between directories takes the earlier changes of both its names along.
-        let mut needed = BTreeSet::new();
+        let mut needed = SortedSet::new();
         let mut durable = Vec::new();
         for index in (0..self.pending.len()).rev() {
             if self.pending[index].names().any(|name| name.0 == id || needed.contains(name)) {
@@ -149,7 +149,7 @@ impl Disk {
 
     /// Drops the files that no power cut can bring back.
     fn forget_unreachable(&mut self) {
-        let mut reachable = BTreeSet::from([ROOT]);
+        let mut reachable = SortedSet::from([ROOT]);
         let mut waiting = vec![ROOT];
         while let Some(directory) = waiting.pop() {
             let is_inside = |it: &&Naming| it.to.as_ref().is_some_and(|to| to.0 == directory);
@@ -163,7 +163,7 @@ impl Disk {
     }
 
     /// Returns the ids of the files that have a name now.
-    pub(super) fn ids(&self) -> BTreeMap<Inode, Id> {
+    pub(super) fn ids(&self) -> SortedMap<Inode, Id> {
         let ids = self.current.values().copied().chain([ROOT]);
         ids.filter_map(|id| Some((self.nodes.get(&id)?.inode, id))).collect()
     }
@@ -172,7 +172,7 @@ impl Disk {
         &self.nodes[&id].current.bytes
     }
 
-    pub(super) fn unsynced_paths(&self) -> BTreeSet<PathBuf> {
+    pub(super) fn unsynced_paths(&self) -> SortedSet<PathBuf> {
         let lost = self.state(&self.uniform(Fate::Missing, false));
         lost.differences(&self.state(&self.uniform(Fate::Complete, true)))
     }
@@ -207,7 +207,7 @@ impl Disk {
         Some((0..count).map(outcome).collect())
     }
 
-    fn deviations(&self, recent: &BTreeSet<Id>) -> Vec<Outcome> {
+    fn deviations(&self, recent: &SortedSet<Id>) -> Vec<Outcome> {
         let mut outcomes = Fate::WHOLE.map(|fate| self.uniform(fate, true)).to_vec();
         outcomes.push(self.uniform(Fate::Missing, false));
         for (base, other) in [(Fate::Missing, Fate::Complete), (Fate::Complete, Fate::Missing)] {
@@ -258,7 +258,7 @@ impl Disk {
     fn state(&self, outcome: &Outcome) -> State {
         let mut names = self.synced.clone();
         // The changes of one name keep their order.
-        let mut behind = BTreeSet::new();
+        let mut behind = SortedSet::new();
         for (naming, is_present) in self.pending.iter().zip(&outcome.present) {
             if *is_present && !naming.names().any(|name| behind.contains(name)) {
                 naming.apply(&mut names);

@@ -19,10 +19,10 @@ mod state;
 #[cfg(unix)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::rng::Rng;
 
 use disk::{Disk, Event};
@@ -76,12 +76,12 @@ impl Trace {
     }
 
     /// Returns the paths whose content or name a power cut could change now.
-    pub fn unsynced(&mut self) -> io::Result<BTreeSet<PathBuf>> {
+    pub fn unsynced(&mut self) -> io::Result<SortedSet<PathBuf>> {
         Ok(self.0.observe()?.unsynced_paths())
     }
 
     /// Returns the source locations of the recorded syncs.
-    pub fn syncs(&self) -> io::Result<BTreeSet<String>> {
+    pub fn syncs(&self) -> io::Result<SortedSet<String>> {
         let site = |event| if let Event::Synced { site, .. } = event { Some(site) } else { None };
         Ok(self.0.events()?.into_iter().filter_map(site).collect())
     }
@@ -93,7 +93,7 @@ impl Trace {
     /// Otherwise all of them share one fate, except for any one that has just changed.
     pub fn crashes(&self, limit: usize, ignored: Option<&str>) -> io::Result<Vec<Crash>> {
         let mut disk = Disk::default();
-        let mut found = BTreeMap::new();
+        let mut found = SortedMap::new();
         let mut acknowledged = 0;
         let mut rng = Rng::new([0; 32]);
         let mut cut = |disk: &mut Disk, acknowledged| {

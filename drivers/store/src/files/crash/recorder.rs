@@ -1,7 +1,6 @@
 //! Appends the changes of a tree to its log, which several processes share under a file lock.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::panic::Location;
@@ -9,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::wire::{decode, encode};
 use bytes::Bytes;
 
@@ -38,7 +38,7 @@ pub(super) struct Recorder {
     offset: u64,
     disk: Disk,
     /// The modification times of the files that need not be read again.
-    unchanged: BTreeMap<Id, SystemTime>,
+    unchanged: SortedMap<Id, SystemTime>,
 }
 
 /// Runs `change`, a rename or a removal, and records it if this process is traced.
@@ -136,7 +136,7 @@ impl Recorder {
         let now = SystemTime::now();
         let found = walk(&self.root)?;
         let mut ids = self.disk.ids();
-        let mut by_path = BTreeMap::from([("", Id::default())]);
+        let mut by_path = SortedMap::from([("", Id::default())]);
         let mut names = Names::new();
         for (name, found) in &found {
             let (path, inode) = (self.root.join(name), inode(found)?);
@@ -208,8 +208,8 @@ fn namings(old: &Names, new: &Names) -> Vec<Naming> {
 
 /// Returns the files, directories and links below `root`, by their relative paths. Names that are
 /// not Unicode are not ours, and are skipped.
-pub(super) fn walk(root: &Path) -> io::Result<BTreeMap<String, Metadata>> {
-    let mut found = BTreeMap::new();
+pub(super) fn walk(root: &Path) -> io::Result<SortedMap<String, Metadata>> {
+    let mut found = SortedMap::new();
     let mut waiting = vec![String::new()];
     while let Some(prefix) = waiting.pop() {
         for path in files::entries(&root.join(&prefix))? {

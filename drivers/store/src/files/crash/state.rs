@@ -1,11 +1,11 @@
 //! A directory tree as a power cut has left it.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::rng::Rng;
 use bytes::Bytes;
 
@@ -17,7 +17,7 @@ const SECTOR_BYTES: usize = 512;
 
 /// The files of a tree, by their relative paths.
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct State(pub(super) BTreeMap<String, Item>);
+pub struct State(pub(super) SortedMap<String, Item>);
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Item {
@@ -106,7 +106,7 @@ impl State {
         Ok(lost)
     }
 
-    pub(super) fn differences(&self, other: &Self) -> BTreeSet<PathBuf> {
+    pub(super) fn differences(&self, other: &Self) -> SortedSet<PathBuf> {
         let paths = self.paths().chain(other.paths());
         paths.filter(|path| self.0.get(*path) != other.0.get(*path)).map(PathBuf::from).collect()
     }
@@ -183,7 +183,7 @@ pub(super) fn unexplained(states: &[State], root: &Path) -> io::Result<Vec<PathB
     let found = walk(root)?;
     let names = found.keys().map(String::as_str).chain(states.iter().flat_map(State::paths));
     let mut paths = Vec::new();
-    for name in names.collect::<BTreeSet<_>>() {
+    for name in names.collect::<SortedSet<_>>() {
         let mut items = states.iter().map(|state| state.0.get(name));
         let is_explained = match found.get(name) {
             Some(found) if found.is_file() => {

@@ -8,7 +8,7 @@ use crate::files;
 fn outcomes(work: impl FnOnce(&Path, &mut Trace)) -> Vec<String> {
     let (_parent, root, mut trace) = traced();
     trace.record(|trace| work(&root, trace));
-    let mut outcomes = BTreeSet::new();
+    let mut outcomes = SortedSet::new();
     for Crash { state, acknowledged } in trace.crashes(usize::MAX, None).unwrap() {
         if !state.0.values().any(|item| matches!(item, state::Item::Torn { .. })) {
             state.write_to(&root).unwrap();

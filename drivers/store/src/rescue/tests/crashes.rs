@@ -1,12 +1,12 @@
 //! Every state that a power cut can leave of a validator's journal and backups, in all combinations.
 //! The test `crashes` of `bitcraps-tokio` covers whole processes, and their other files.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, View};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::RecordKey;
 use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::testing::sampling;
@@ -28,7 +28,7 @@ const SAMPLED: usize = 23;
 struct Promise {
     is_founded: bool,
     block: Option<Header>,
-    proposals: BTreeMap<(Epoch, View), BlockHash>,
+    proposals: SortedMap<(Epoch, View), BlockHash>,
     backup: Height,
     /// The idempotency keys in the backups from then on, if there are any.
     keys: Option<Vec<u8>>,
@@ -375,12 +375,12 @@ fn scenarios_fail_without_any_sync_that_they_need() {
     let scenarios =
         [unsynced_names, kills, restore, repair_in_place, restore_in_place, play, repair];
     let mut recordings = scenarios.map(|record| record());
-    let sites: BTreeSet<_> = recordings.iter().flat_map(|it| it.1.syncs().unwrap()).collect();
+    let sites: SortedSet<_> = recordings.iter().flat_map(|it| it.1.syncs().unwrap()).collect();
     let mut unneeded = Vec::new();
     for site in sites {
         let fails = recordings.iter_mut().any(|(scenario, trace)| {
             let all = trace.crashes(100, None).unwrap().into_iter();
-            let known: BTreeMap<_, _> = all.map(|it| (it.state, it.acknowledged)).collect();
+            let known: SortedMap<_, _> = all.map(|it| (it.state, it.acknowledged)).collect();
             let crashes = trace.crashes(100, Some(&site)).unwrap().into_iter();
             let new = crashes.filter(|crash| known.get(&crash.state) != Some(&crash.acknowledged));
             scenario.find_failure(new).is_some()

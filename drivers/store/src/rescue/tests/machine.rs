@@ -1,13 +1,13 @@
 //! A sole validator with a real data directory and a simulated clock, and a record of everything
 //! that it has signed and finalized.
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, View};
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::JournalState;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Label};
@@ -36,11 +36,11 @@ pub(super) struct Machine {
     pub(super) crashes_at: Option<Height>,
     pub(super) running: Option<(Node, Journal)>,
     /// The final blocks of all branches.
-    pub(super) blocks: BTreeMap<BlockHash, Header>,
+    pub(super) blocks: SortedMap<BlockHash, Header>,
     /// The durable proposals since the operator last accepted a loss.
-    pub(super) signed: BTreeMap<(Epoch, View), BlockHash>,
+    pub(super) signed: SortedMap<(Epoch, View), BlockHash>,
     /// The friend's balance after some of the blocks.
-    pub(super) balances: BTreeMap<BlockHash, Chips>,
+    pub(super) balances: SortedMap<BlockHash, Chips>,
     friend: Address,
     payments: u64,
     now: Time,
@@ -69,9 +69,9 @@ impl Machine {
             keep: None,
             crashes_at: None,
             running: None,
-            blocks: BTreeMap::new(),
-            signed: BTreeMap::new(),
-            balances: BTreeMap::new(),
+            blocks: SortedMap::new(),
+            signed: SortedMap::new(),
+            balances: SortedMap::new(),
             friend: address(&Keypair::from_seed([99; 32])),
             payments: 0,
             now: Time::ZERO,
@@ -120,7 +120,7 @@ impl Machine {
     }
 
     /// Returns the hashes of `tip` and its ancestors, by height.
-    pub(super) fn ancestry(&self, tip: &Header) -> BTreeMap<Height, BlockHash> {
+    pub(super) fn ancestry(&self, tip: &Header) -> SortedMap<Height, BlockHash> {
         let parent = |header: &&Header| self.blocks.get(&header.parent.hash);
         let headers = std::iter::successors(self.blocks.get(&tip.hash()), parent);
         headers.map(|header| (header.height, header.hash())).collect()

@@ -566,7 +566,7 @@ fn backup_replaces_a_journal_that_cannot_be_diagnosed() {
     let Machine { data_dir, genesis, keypair, .. } = &game.machine;
     assert!(facts::Journal::read(data_dir, genesis, game.machine.origin()).is_err());
     let plan = Restore::plan(data_dir.directory(), (&game.target, &chain), keypair, true).unwrap();
-    let verified = backup::verify((&game.target, &chain), keypair).unwrap();
+    let verified = crate::backup::verify((&game.target, &chain), keypair).unwrap();
     game.restorer().restore_secrets(&verified, keypair, (&game.target, &chain)).unwrap();
     assert_eq!(plan.run().unwrap(), Height(5));
 }

@@ -7,11 +7,11 @@
 mod durability;
 mod operator;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::collections::SortedSet;
 use proptest::prelude::*;
 
 use super::machine::{INTERVAL, Machine, START_SECONDS};
@@ -453,11 +453,12 @@ impl Model {
             let old = machine.ancestry(&before);
             let lost = old.iter().filter(|(height, hash)| kept.get(height) != Some(hash)).count();
             // Pruned journals with no height in common cannot show that they have forked.
-            let stored = |path: &Path| -> BTreeSet<Height> {
+            let stored = |path: &Path| -> SortedSet<Height> {
                 let records = Scanner::open(path, machine.origin()).unwrap();
                 records.filter_map(|record| final_height(&record)).collect()
             };
-            let common = &stored(aside) & &stored(&machine.journal());
+            let (old, new) = (stored(aside), stored(&machine.journal()));
+            let common = SortedSet::from_iter(old.intersection(&new).copied());
             let visible = match common.iter().any(|height| old.get(height) != kept.get(height)) {
                 true => lost as u64,
                 false => before.height.0.saturating_sub(after.height.0),

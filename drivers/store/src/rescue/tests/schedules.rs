@@ -1,11 +1,11 @@
 //! Months of scheduled backups: what they store, what they read, and what a lost file costs.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{fs, io};
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::collections::SortedSet;
 
 use super::machine::INTERVAL;
 use super::{DAY, Game, days, files_in, flip};
@@ -266,8 +266,8 @@ fn prune_spares_a_renamed_backup_and_goes_on_after_a_file_that_it_cannot_delete(
     let error =
         catalog.prune(&catalog.plan_pruning(days(0), keypair).unwrap(), keypair).unwrap_err();
     assert!(error.to_string().contains(&stuck.name));
-    let names: BTreeSet<_> = game.target.list_names().unwrap().into_iter().collect();
-    assert_eq!(names, BTreeSet::from([stuck.name, kept, last.name]));
+    let names: SortedSet<_> = game.target.list_names().unwrap().into_iter().collect();
+    assert_eq!(names, SortedSet::from([stuck.name, kept, last.name]));
 }
 
 #[test]
@@ -280,7 +280,7 @@ fn frequent_backups_are_thinned_out_except_the_operators() {
     game.prune(days(30));
     let kept = game.catalog().backups;
     assert!(kept[0] == requested && kept.ends_with(&written[30..]));
-    let hours: BTreeSet<_> = kept[1..].iter().map(|backup| backup.created / HOUR).collect();
+    let hours: SortedSet<_> = kept[1..].iter().map(|backup| backup.created / HOUR).collect();
     assert_eq!((kept.len(), hours.len()), (33, 6));
 }
 

@@ -177,7 +177,6 @@ pub(super) fn typed(matches: &ArgMatches) -> Vec<HostOption> {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
     use crate::cli::args::{Cli, Command};
 

@@ -42,7 +42,6 @@ fn is_end_of_question(word: &OsString) -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use super::super::Cli;
     use super::*;
 

@@ -54,7 +54,6 @@ pub(super) fn demand(mut matches: &ArgMatches) -> Option<Consistency> {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
     use crate::cli::args::Cli;
 

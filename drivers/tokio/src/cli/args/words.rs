@@ -1,12 +1,12 @@
 //! Custom argument parsers: multi-word bets, formatted amounts, table names and rolls.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::ops::Deref;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bitcraps_practice::strategy::calls;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
 use bitcraps_protocol::craps::{Chips, Number};
 use clap::builder::TypedValueParser;
@@ -117,7 +117,7 @@ pub(super) fn any_chips(text: &str) -> Result<u64, ParseError> {
 /// is therefore parsed twice: first to collect them, then with their numbers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TableNames {
-    numbers: BTreeMap<String, u32>,
+    numbers: SortedMap<String, u32>,
     unknown: Arc<Mutex<Vec<String>>>,
 }
 
@@ -126,7 +126,7 @@ impl TableNames {
     pub(crate) const DEFAULT: &str = "";
 
     /// Creates a resolver from a map of names to numbers.
-    pub(crate) fn new(numbers: BTreeMap<String, u32>) -> Self {
+    pub(crate) fn new(numbers: SortedMap<String, u32>) -> Self {
         Self { numbers, unknown: Arc::default() }
     }
 

@@ -1,11 +1,11 @@
 //! How bots treat human players: a new player gets the dice soon, bots wait while humans bet, and
 //! they begin no hand while a human is expected.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bitcraps_api::{SeatView, TableView};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::night::Tournament;
 
 /// The human players at the bots' table. The default expects none.
@@ -15,9 +15,9 @@ pub(crate) struct Humans(Arc<Mutex<Known>>);
 #[derive(Debug, Default)]
 struct Known {
     /// The bots' keys; all other players are human.
-    bots: Option<BTreeSet<String>>,
+    bots: Option<SortedSet<String>>,
     /// The players who have been the shooter.
-    shooters: BTreeSet<String>,
+    shooters: SortedSet<String>,
     /// The time that humans get to bet, beyond the table's betting window.
     extra_time: Duration,
     wait: Wait,
@@ -38,7 +38,7 @@ pub(crate) enum Wait {
 
 impl Humans {
     /// Treats every seated player except `bots` as human.
-    pub(crate) fn set_bots(&self, bots: BTreeSet<String>) {
+    pub(crate) fn set_bots(&self, bots: SortedSet<String>) {
         self.lock().bots = Some(bots);
     }
 
@@ -62,7 +62,7 @@ impl Humans {
         self.lock().tournament.clone()
     }
 
-    pub(crate) fn bots(&self) -> BTreeSet<String> {
+    pub(crate) fn bots(&self) -> SortedSet<String> {
         self.lock().bots.clone().unwrap_or_default()
     }
 

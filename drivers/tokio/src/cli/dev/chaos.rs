@@ -6,13 +6,13 @@
 //! all nodes must have the same state, chips must be conserved, and every transaction that any node
 //! reported as final must be in every node's journal.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use bitcraps_api::EventView;
 use bitcraps_protocol::chain::Body;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_store::journal;
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -322,7 +322,7 @@ impl Chaos {
         self.verdict.lost_bytes = self.faults.lost_bytes;
         problems.extend(self.cluster.stop_nodes().await?);
         let measured = self.measurements.lock().acknowledged.take().unwrap_or_default();
-        let acknowledged: BTreeSet<String> = measured.into_iter().collect();
+        let acknowledged: SortedSet<String> = measured.into_iter().collect();
         let directories = self.cluster.data_dirs().to_vec();
         self.verdict.acknowledged = acknowledged.len() as u64;
         let search = move || missing(&directories, &acknowledged);
@@ -348,7 +348,7 @@ impl Chaos {
 /// Lists the confirmed transactions that are missing from a node's journal, with the node's name.
 fn missing(
     directories: &[std::path::PathBuf],
-    acknowledged: &BTreeSet<String>,
+    acknowledged: &SortedSet<String>,
 ) -> anyhow::Result<Vec<String>> {
     let mut missing = Vec::new();
     for directory in directories {

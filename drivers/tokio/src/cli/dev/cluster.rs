@@ -428,15 +428,14 @@ fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use bitcraps_host::net::tcp::Limits;
+    use bitcraps_protocol::collections::SortedSet;
 
     use super::*;
 
     #[test]
     fn ports_are_distinct_and_below_the_ephemeral_range() {
-        let ports: BTreeSet<_> = free_addresses(5).unwrap().iter().map(SocketAddr::port).collect();
+        let ports: SortedSet<_> = free_addresses(5).unwrap().iter().map(SocketAddr::port).collect();
         assert_eq!(ports.len(), 5);
         assert!(ports.iter().all(|port| *port < 32_768), "{ports:?}");
     }

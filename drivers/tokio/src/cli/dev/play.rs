@@ -1,7 +1,6 @@
 //! The game on a running test network: opens the table, runs the bots, watches every node and
 //! compares them at the end.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,6 +10,7 @@ use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
 };
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::night::counted;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
@@ -71,7 +71,7 @@ pub(super) struct Agreement(Arc<Mutex<Blocks>>);
 
 #[derive(Default)]
 struct Blocks {
-    by_height: BTreeMap<u64, (String, String)>,
+    by_height: SortedMap<u64, (String, String)>,
     compared: u64,
     differences: Vec<String>,
 }
@@ -152,7 +152,7 @@ impl<'a> Game<'a> {
             let (name, agreement) = (member.name.clone(), self.agreement.clone());
             let measurements = (index == 0).then(|| self.measurements.clone());
             watchers.spawn(async move {
-                let mut latest = BTreeMap::<u64, Instant>::new();
+                let mut latest = SortedMap::<u64, Instant>::new();
                 while let Some(event) = events.next().await? {
                     let now = Instant::now();
                     if let EventView::Finalized { height, view, hash, .. } = event {
@@ -238,7 +238,7 @@ impl<'a> Game<'a> {
         let members = self.cluster.players().take(usize::from(self.arguments.bots));
         let members = members.collect::<Vec<_>>();
         if self.cluster.guest().is_some() {
-            let mut keys = BTreeSet::new();
+            let mut keys = SortedSet::new();
             for member in &members {
                 keys.insert(member.client.status().await?.peer);
             }

@@ -1,10 +1,10 @@
 //! The power cuts of `dev --chaos power`.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_store::files::crash::Trace;
 use bitcraps_store::journal;
@@ -12,12 +12,12 @@ use bitcraps_store::journal;
 use super::members::LOG_NAME;
 
 /// The traces of the data directories whose power can be cut. Windows has none.
-pub(super) struct Disks(BTreeMap<PathBuf, Trace>);
+pub(super) struct Disks(SortedMap<PathBuf, Trace>);
 
 impl Disks {
     /// Starts to trace `directories`, whose nodes must not be running yet.
     pub(super) fn trace(directories: &[PathBuf]) -> anyhow::Result<Self> {
-        let mut disks = Self(BTreeMap::new());
+        let mut disks = Self(SortedMap::new());
         directories.iter().filter(|_| cfg!(unix)).try_for_each(|it| disks.begin(it))?;
         Ok(disks)
     }

@@ -1,10 +1,10 @@
 //! Network partitions without privileges: every connection between two nodes goes through a proxy
 //! that forwards bytes, holds them back, or refuses connections.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 
+use bitcraps_protocol::collections::SortedSet;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -24,7 +24,7 @@ pub(super) enum Separation {
 /// The isolated nodes and the kind of partition; initially none.
 #[derive(Clone, Debug, Default)]
 struct Partition {
-    isolated: BTreeSet<usize>,
+    isolated: SortedSet<usize>,
     separation: Option<Separation>,
 }
 

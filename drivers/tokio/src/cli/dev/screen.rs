@@ -1,8 +1,7 @@
 //! The screen of `dev` in a terminal: the table, and below it as many instructions as fit.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::TableView;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 
@@ -20,7 +19,7 @@ pub(super) struct Screen<'a> {
     /// The ways to play, most important first.
     instructions: &'a [String],
     /// The names of the network's own nodes by key, for those without one on the chain.
-    names: BTreeMap<String, String>,
+    names: SortedMap<String, String>,
     has_drawn: bool,
 }
 
@@ -30,7 +29,7 @@ impl<'a> Screen<'a> {
         let guest = cluster.guest().map(|(guest, _)| (&guest.client, "you".to_owned()));
         let nodes: Vec<_> =
             bots.chain([(cluster.house(), UNNAMED_HOST.to_owned())]).chain(guest).collect();
-        let mut names = BTreeMap::new();
+        let mut names = SortedMap::new();
         for (node, name) in nodes {
             names.insert(node.status().await?.peer, name);
         }

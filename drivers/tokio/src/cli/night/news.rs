@@ -1,12 +1,12 @@
 //! Tells the host about arrivals, requests and the end of the night.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use bitcraps_api::{CauseCode, GameView, PersonView};
 use bitcraps_host::api::bank_name;
 use bitcraps_host::runtime::Handle;
 use bitcraps_host::sys::clock::unix_ms;
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::Notice;
 use bitcraps_tokio::api_client::ClientError;
 use futures_util::StreamExt as _;
@@ -113,13 +113,13 @@ fn is_settled(game: &GameView, check_polls: &mut u32) -> bool {
 
 /// The newcomers without a name, with the number of polls since they arrived.
 #[derive(Default)]
-struct Unnamed(BTreeMap<String, u32>);
+struct Unnamed(SortedMap<String, u32>);
 
 impl Unnamed {
     /// Removes from `game` the newcomers whose name may still follow.
     fn hold_back(&mut self, game: &mut GameView, before: Option<&GameView>) {
         let Some(before) = before else { return };
-        let known: BTreeSet<_> = people(before).map(|person| &person.peer).collect();
+        let known: SortedSet<_> = people(before).map(|person| &person.peer).collect();
         let new = people(game).filter(|person| !has_name(person) && !known.contains(&person.peer));
         let polls = |peer: &String| self.0.get(peer).map_or(0, |polls| polls + 1);
         self.0 = new.map(|person| (person.peer.clone(), polls(&person.peer))).collect();

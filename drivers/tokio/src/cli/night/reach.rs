@@ -1,12 +1,12 @@
 //! Tells the host who can reach the address in a ticket or link, and when that changes.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_host::net::interfaces::{LocalAddress, NetworkKind, is_ipv6_only, local_addresses};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
@@ -196,11 +196,11 @@ impl LinkAddress {
 
     /// Returns the address of `page`, if that is one of the `listeners`, which come with their
     /// numbers of remote connections.
-    pub(crate) fn of_page(page: &str, listeners: &BTreeMap<SocketAddr, u64>) -> Option<Self> {
+    pub(crate) fn of_page(page: &str, listeners: &SortedMap<SocketAddr, u64>) -> Option<Self> {
         Self::new(page.strip_prefix("http://")?.strip_suffix('/')?, listeners)
     }
 
-    fn new(address: &str, listeners: &BTreeMap<SocketAddr, u64>) -> Option<Self> {
+    fn new(address: &str, listeners: &SortedMap<SocketAddr, u64>) -> Option<Self> {
         let port: u16 = address.rsplit_once(':')?.1.parse().ok()?;
         let listener = *listeners.keys().find(|at| at.port() == port)?;
         let others = listeners.keys().filter(|at| at.port() != port && !at.ip().is_loopback());

@@ -1,10 +1,10 @@
 //! Reads the members' ledgers from the node's history, and tells the host who has received chips.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_api::GameView;
 use bitcraps_host::api::{EntryView, HistoryCursor, HistoryQuery};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::host::{Income, Movement, MovementKind};
 use bitcraps_tokio::api_client::Client;
@@ -22,7 +22,7 @@ const MAX_SENDERS: usize = 3;
 
 /// The amount and the time of the latest report on each player.
 #[derive(Default)]
-pub(super) struct Reports(BTreeMap<String, (u64, Instant)>);
+pub(super) struct Reports(SortedMap<String, (u64, Instant)>);
 
 impl Reports {
     /// Returns a line for each player who has received more since the last report.
@@ -58,8 +58,8 @@ pub(super) async fn ledgers(
     client: Client,
     since_ms: u64,
     players: Vec<PeerId>,
-) -> BTreeMap<PeerId, Vec<Movement>> {
-    let mut ledgers = BTreeMap::new();
+) -> SortedMap<PeerId, Vec<Movement>> {
+    let mut ledgers = SortedMap::new();
     let read = async {
         for player in players {
             ledgers.insert(player, ledger(&client, since_ms, player).await?);

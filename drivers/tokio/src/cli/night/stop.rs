@@ -1,10 +1,10 @@
 //! The shutdown of `host`: notifies the players, and prints the standings.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_api::{GameView, RankView};
 use bitcraps_host::config::Settings;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
@@ -60,7 +60,7 @@ async fn print_standings(session: &Session, game: &GameView) {
 async fn warn_of_open_table(session: &Session, game: &GameView, has_players: bool) {
     const FINISH: &str = "To finish the night, start again and type: last-hand";
     let Ok(table) = session.client.table(game.table).await else { return };
-    let players: BTreeSet<_> = table.bets.iter().map(|bet| &bet.player).collect();
+    let players: SortedSet<_> = table.bets.iter().map(|bet| &bet.player).collect();
     if players.is_empty() {
         if has_players {
             aside(&format!("The table stays open. {FINISH}"));

@@ -1,13 +1,12 @@
 //! Parses a running node's metrics.
 
-use std::collections::BTreeMap;
-
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 /// Returns each sample's value, keyed by its name followed by its labels, if any.
-pub(crate) async fn read(client: &Client) -> Result<BTreeMap<String, f64>, ClientError> {
+pub(crate) async fn read(client: &Client) -> Result<SortedMap<String, f64>, ClientError> {
     let mut lines = client.metrics().await?;
-    let mut metrics = BTreeMap::new();
+    let mut metrics = SortedMap::new();
     while let Some(line) = lines.next().await? {
         let line = String::from_utf8_lossy(&line);
         if let Some((name, value)) = line.trim().rsplit_once(' ')

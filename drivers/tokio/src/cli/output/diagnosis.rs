@@ -1,8 +1,7 @@
 //! Describes why play waits, and the node's recent faults.
 
-use std::collections::BTreeSet;
-
 use bitcraps_api::{ConditionView, DiagnosticView, UndecidedView};
+use bitcraps_protocol::collections::SortedSet;
 use jiff::ZonedDateTime;
 
 use super::absence::local_time;
@@ -53,7 +52,7 @@ pub(crate) fn undecided(view: &UndecidedView) -> [String; 2] {
 
 /// Formats the latest fault of each kind, reason and leader, newest first.
 pub(crate) fn faults(recent: &[DiagnosticView], now: &ZonedDateTime) -> String {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let faults = recent.iter().rev().filter(|it| it.fault);
     let latest = faults.filter(|it| seen.insert((&it.kind, &it.reason, it.leader)));
     let mut text = String::new();

@@ -6,7 +6,6 @@
 //!
 //! The downloads use temporary keys, so they sign nothing and displace no running node.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -17,6 +16,7 @@ use bitcraps_host::net::tcp::TcpConfig;
 use bitcraps_host::{Handle, Host, Options};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::night::{Dossier, NightId, counted};
 use bitcraps_protocol::time::BlockTime;
@@ -137,7 +137,7 @@ pub(crate) async fn fetch(
     );
     let records = choose_records(chains);
     if !records.is_empty() {
-        let nights = BTreeSet::from_iter(records.iter().map(Dossier::night));
+        let nights = SortedSet::from_iter(records.iter().map(Dossier::night));
         aside(&format!("fetched the records of {}", counted(nights.len() as u64, "night")));
     }
     Ok(Fetched { records, warnings })
@@ -146,7 +146,7 @@ pub(crate) async fn fetch(
 /// Collects the records of `chains`, of which the last is restored. Another chain's can be about
 /// rolls of an abandoned branch, so they are taken only for a night that has no final record yet.
 fn choose_records(chains: Vec<Download>) -> Vec<Dossier> {
-    let (mut records, mut finished) = (Vec::new(), BTreeSet::new());
+    let (mut records, mut finished) = (Vec::new(), SortedSet::new());
     for dossier in chains.into_iter().rev().flat_map(|chain| chain.records) {
         if finished.contains(&dossier.night()) {
             continue;

@@ -6,8 +6,9 @@ use super::*;
 
 fn deeds() -> impl Strategy<Value = Deed> {
     let who = || 0..PEOPLE;
-    let some = |most| prop::collection::btree_set(0..PEOPLE, 0..=most);
-    let listed = |set: BTreeSet<usize>| set.into_iter().collect::<Vec<_>>();
+    let some =
+        |most| prop::collection::btree_set(0..PEOPLE, 0..=most).prop_map(SortedSet::from_iter);
+    let listed = |set: SortedSet<usize>| set.into_iter().collect::<Vec<_>>();
     let offences = vec![Offence::TwoVotes, Offence::TwoDeals, Offence::BadDeal];
     prop_oneof![
         4 => (who(), some(3), some(3)).prop_map(move |(who, leave, join)| {

@@ -77,7 +77,7 @@ fn empty_blocks_run_the_timers_of_every_table_in_turn() {
     }
     (0..15).for_each(|_| assert_eq!(epochs.table_effects(1), []));
     let turns = [300_000, 1].map(|millis| epochs.table_effects(millis));
-    assert_eq!(BTreeSet::from_iter(turns.iter().map(Vec::len)), [1, 16].into());
+    assert_eq!(SortedSet::from_iter(turns.iter().map(Vec::len)), [1, 16].into());
     let event = craps::TableEvent::Away { player: craps::Player(epochs.peer(6).0) };
     let mut effects = turns.concat();
     effects.sort_by_key(|effect| effect.table);

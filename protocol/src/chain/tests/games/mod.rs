@@ -53,7 +53,7 @@ impl Night {
     /// A chain that keeps its dealt dice key under later rules.
     fn with_rules(rules: u32) -> Self {
         let mut night = Self { net: TestChain::with_rules(rules::FIRST, 1, 4) };
-        let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
+        let (cards, marks) = (List::new(vec![card(0)]).unwrap(), SortedMap::new());
         let reconfiguration =
             Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
         night.edit(|entries| {
@@ -66,7 +66,7 @@ impl Night {
         night
     }
 
-    fn edit(&mut self, change: impl FnOnce(&mut BTreeMap<StateKey, StateEntry>)) {
+    fn edit(&mut self, change: impl FnOnce(&mut SortedMap<StateKey, StateEntry>)) {
         let entries = self.net.state().entries_from(StateKey::Meta);
         let mut entries = entries.map(|(key, entry)| (*key, entry.clone())).collect();
         change(&mut entries);

@@ -1,10 +1,10 @@
 //! The verdict on up to two records, written from `docs/nights.md`, Conflicts and The audit. It
 //! shares only the scoring of a roll with the audit; the simulator has a model of that.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::{Table, bettor, list};
+use crate::collections::SortedSet;
 use crate::night::{
     Alarm, Change, ChangeKind, Claim, Record, Report, Ruling, RulingKind, Stage, Tournament,
 };
@@ -119,7 +119,7 @@ fn settled(earlier: &Record, later: &Record) -> Record {
 fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {
     let signed_players = record.scores.iter().map(|(player, _)| player);
     let mut alarms = Vec::new();
-    for &player in BTreeSet::from_iter(signed_players.chain(own.scores.keys())) {
+    for &player in SortedSet::from_iter(signed_players.chain(own.scores.keys())) {
         let signed = record.scores.iter().rfind(|(key, _)| *key == player).map(|(_, score)| *score);
         let computed = own.score(&player);
         if signed != computed {

@@ -5,12 +5,12 @@
 //! therefore take turns. Each holder starts with other links, so a peer rarely waits. By its turn
 //! at the remaining holders, it has often announced the message itself, or the message is obsolete.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
 use super::{DIGESTS, Edge, Output, Plumtree};
+use crate::collections::SortedMap;
 use crate::link::LinkId;
 use crate::mesh::broadcast::cache::Cached;
 use crate::mesh::broadcast::sampling::draw;
@@ -27,7 +27,7 @@ const LINKS_PER_TURN: usize = 16;
 
 /// The announcements that wait, by link. Most links have none, and so no entry.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Queues(pub(super) BTreeMap<LinkId, Queue>);
+pub(super) struct Queues(pub(super) SortedMap<LinkId, Queue>);
 
 /// The announcements that wait for one link.
 #[derive(Clone, Debug)]

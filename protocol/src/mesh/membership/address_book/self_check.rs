@@ -1,9 +1,9 @@
 //! Checks the size of the address book, the links of its entries, and their backoffs.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::{AddressBook, Entry, State};
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::self_check::{Checked, OpenLinks, at_most, due_within, ensure};
@@ -12,7 +12,7 @@ use crate::time::Time;
 impl AddressBook {
     pub(crate) fn self_check(&self, now: Time, open: &OpenLinks) -> Checked {
         at_most("endpoints in the address book", self.entries.len(), 256)?;
-        let mut reports = BTreeMap::<PeerId, usize>::new();
+        let mut reports = SortedMap::<PeerId, usize>::new();
         for (endpoint, entry) in &self.entries {
             entry.self_check(now, open)?;
             if entry.is_own {

@@ -165,7 +165,7 @@ fn fair_table_offers_every_bet_and_limits_long_shots_by_their_win() {
     let [usual, fair] = [Game::new(1), Game::fair(500, 1)].map(|game| {
         let choices = game.table.choices(player, Chips(500));
         let open = choices.filter_map(|(bet, choice)| Some((bet, choice.ok()?.maximum.0)));
-        BTreeMap::from_iter(open)
+        SortedMap::from_iter(open)
     });
     assert_eq!(Vec::from_iter(fair.keys()), Vec::from_iter(usual.keys()));
     let bets = ["pass", "field", "hard:6", "any_craps", "boxcars", "next:12", "small", "fire"];
@@ -192,7 +192,7 @@ fn roll_off_decides_every_tie_and_favours_no_key() {
     const PLAYERS: u8 = 3;
     let count = sampling::choose(90, 3_000);
     let (fresh, mut rng) = (Game::fair(500, 1), Rng::new([3; 32]));
-    let mut wins: BTreeMap<_, u32> = (0..PLAYERS).map(|player| (key(player), 0)).collect();
+    let mut wins: SortedMap<_, u32> = (0..PLAYERS).map(|player| (key(player), 0)).collect();
     for _ in 0..count {
         let mut game = fresh.clone();
         game.finish_in_a_tie(PLAYERS, &mut rng);

@@ -3,8 +3,7 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
-
+use crate::collections::SortedMap;
 use crate::identity::PeerId;
 use crate::night::{Dossier, NightId};
 use crate::time::BlockTime;
@@ -18,7 +17,7 @@ const RELAYED_NIGHTS: usize = 2;
 #[derive(Clone, Debug)]
 pub(super) struct Archive {
     own: PeerId,
-    games: BTreeMap<PeerId, GameRecords>,
+    games: SortedMap<PeerId, GameRecords>,
     version: u64,
 }
 
@@ -26,13 +25,13 @@ pub(super) struct Archive {
 #[derive(Clone, Debug, Default)]
 struct GameRecords {
     is_kept: bool,
-    nights: BTreeMap<BlockTime, (Dossier, usize)>,
+    nights: SortedMap<BlockTime, (Dossier, usize)>,
     bytes: usize,
 }
 
 impl Archive {
     pub(super) const fn new(own: PeerId) -> Self {
-        Self { own, games: BTreeMap::new(), version: 0 }
+        Self { own, games: SortedMap::new(), version: 0 }
     }
 
     pub(super) fn get(&self, night: NightId) -> Option<&Dossier> {

@@ -2,12 +2,12 @@
 //!
 //! Only finalized keys get a beacon, because on another fork the same ID may name a different key.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::beacon::{self, Beacon, Coin, CoinProof, CoinShare, DiceKeyId, ShareSecret};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::chain::{Chain, PendingRoll, State, TableId};
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{Dice, Round};
 use crate::event::Notice;
 use crate::time::Time;
@@ -16,16 +16,16 @@ use crate::time::Time;
 #[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct Beacons {
     /// One for each dice key that is in use or that a roll is waiting for.
-    by_key: BTreeMap<DiceKeyId, Beacon>,
+    by_key: SortedMap<DiceKeyId, Beacon>,
     /// This validator's shares of keys that are not in use yet.
-    future_shares: BTreeMap<DiceKeyId, ShareSecret>,
+    future_shares: SortedMap<DiceKeyId, ShareSecret>,
     /// Known coins whose rolls are not yet settled in a final block.
-    coins: BTreeMap<View, (Coin, CoinProof)>,
+    coins: SortedMap<View, (Coin, CoinProof)>,
     /// The views of final rolls that are waiting for their coin, each with its dice key.
-    rolling: BTreeMap<View, DiceKeyId>,
+    rolling: SortedMap<View, DiceKeyId>,
     /// Known dice that are reported only with their settlement, because a redraw could replace
     /// them.
-    withheld: BTreeMap<TableId, (PendingRoll, Dice)>,
+    withheld: SortedMap<TableId, (PendingRoll, Dice)>,
     /// Cleared when the finalized state, `rolling` or `coins` changes.
     is_current: bool,
 }
@@ -87,7 +87,7 @@ impl Beacons {
             return;
         }
         let epoch = state.meta().epoch;
-        let mut wanted: BTreeSet<DiceKeyId> = pending_rolls(state).into_values().collect();
+        let mut wanted: SortedSet<DiceKeyId> = pending_rolls(state).into_values().collect();
         wanted.extend(state.meta().dice_key.map(|version| DiceKeyId { epoch, version }));
         // These beacons have not been informed yet that their rolls are settled.
         wanted.extend(self.rolling.values());
@@ -243,7 +243,7 @@ const fn notice(roll: &PendingRoll, dice: Dice) -> Notice {
 }
 
 /// Returns the views of the rolls that are waiting for a coin, each with its dice key.
-fn pending_rolls(state: &State) -> BTreeMap<View, DiceKeyId> {
+fn pending_rolls(state: &State) -> SortedMap<View, DiceKeyId> {
     let rolls = state.meta().awaiting_coins();
     rolls
         .map(|roll| (roll.view, DiceKeyId { epoch: roll.epoch, version: roll.key_version }))

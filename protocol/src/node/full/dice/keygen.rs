@@ -1,12 +1,12 @@
 //! This validator's participation in generating the dice keys of the current and the next epoch.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::beacon::generation::{Generation, Participant, SignedRecord, Step};
 use crate::block::ValidatorIndex;
 use crate::chain::{Chain, State, rules};
+use crate::collections::SortedMap;
 use crate::identity::{Epoch, PeerId};
 use crate::node::common::signer::Signer;
 use crate::time::Time;
@@ -17,7 +17,7 @@ const STEP_INTERVAL: Duration = Duration::from_millis(1);
 #[derive(Debug, Default)]
 #[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct KeyGenerator {
-    participants: BTreeMap<Epoch, Participant>,
+    participants: SortedMap<Epoch, Participant>,
     is_disabled: bool,
     next_step: Option<Time>,
 }

@@ -1,13 +1,13 @@
 //! The first rules of a new network (`docs/epochs.md`, "First rules"): notes what the other founders
 //! announce and propose, only to explain a disagreement. Nothing here changes a vote on them.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::block::{Height, ValidatorIndex};
 use crate::chain::rules;
+use crate::collections::SortedMap;
 use crate::consensus::Block;
 use crate::diagnostic::{Diagnostic, Validators};
 use crate::identity::{Epoch, PeerId};
@@ -84,7 +84,7 @@ impl Full {
         {
             return None;
         }
-        let mut by_rules: BTreeMap<u32, Vec<ValidatorIndex>> = BTreeMap::new();
+        let mut by_rules: SortedMap<u32, Vec<ValidatorIndex>> = SortedMap::new();
         for (founder, rules) in self.dissenters() {
             by_rules.entry(rules).or_default().push(founder);
         }

@@ -12,12 +12,12 @@ pub(crate) mod standing;
 pub(crate) mod tracker;
 mod upgrade;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Full;
 use crate::block::{Closing, Milestone, View};
 use crate::chain::rules;
+use crate::collections::SortedSet;
 use crate::consensus::{self, Decided, Message, Request};
 use crate::event::{Fault, LinkId};
 use crate::identity::{Epoch, PeerId};
@@ -188,7 +188,7 @@ impl Full {
         self.mesh.handle(self.now, mesh::Input::Validators { peers });
     }
 
-    pub(super) fn current_and_next_validators(&self) -> BTreeSet<PeerId> {
+    pub(super) fn current_and_next_validators(&self) -> SortedSet<PeerId> {
         let next = self.chain.state().next_generation();
         let members = next.into_iter().flat_map(|generation| generation.members.iter());
         self.validator_peers().chain(members.map(|member| member.peer)).collect()

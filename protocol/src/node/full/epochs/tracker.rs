@@ -1,11 +1,11 @@
 //! The node's current epoch, the peers that support epochs, and evidence against validators.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 
 use crate::block::{Closing, Milestone, ValidatorIndex, View};
 use crate::chain::{Accusation, rules};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::halt::{Halt, HaltCause};
 use crate::event::LinkId;
 use crate::identity::{Epoch, PeerId};
@@ -24,18 +24,18 @@ pub(crate) struct Epochs {
     /// The epoch of the consensus outputs being handled. Consensus itself may already be ahead.
     current: Epoch,
     /// Links to peers that support epochs. Bounded by the mesh's link limit.
-    greetings: BTreeMap<LinkId, Greeting>,
+    greetings: SortedMap<LinkId, Greeting>,
     /// The epoch start that the chain must pass through.
     milestone: Option<Milestone>,
     /// Validators already reported in this epoch for misconduct in key generation.
-    reported: BTreeSet<ValidatorIndex>,
+    reported: SortedSet<ValidatorIndex>,
     /// Accusations to submit, with the view in which each was queued. At most one per validator of
     /// this epoch and the next.
-    accusations: BTreeMap<PeerId, (View, Accusation)>,
+    accusations: SortedMap<PeerId, (View, Accusation)>,
     /// The validators of this epoch whose latest greeting named older rules, with that version.
-    outdated: BTreeMap<PeerId, u32>,
+    outdated: SortedMap<PeerId, u32>,
     /// The first rules that each other founder has last announced or proposed.
-    founders: BTreeMap<ValidatorIndex, u32>,
+    founders: SortedMap<ValidatorIndex, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
     /// Whether this node votes by itself to remove a dealer that has frozen a roll.
@@ -46,12 +46,12 @@ impl Epochs {
     pub(crate) const fn new() -> Self {
         Self {
             current: Epoch(0),
-            greetings: BTreeMap::new(),
+            greetings: SortedMap::new(),
             milestone: None,
-            reported: BTreeSet::new(),
-            accusations: BTreeMap::new(),
-            outdated: BTreeMap::new(),
-            founders: BTreeMap::new(),
+            reported: SortedSet::new(),
+            accusations: SortedMap::new(),
+            outdated: SortedMap::new(),
+            founders: SortedMap::new(),
             requested_rules: None,
             removes_dealers: true,
         }
@@ -199,7 +199,7 @@ impl Epochs {
         self.accusations.entry(validator).or_insert((view, proof));
     }
 
-    pub(super) fn take_accusations(&mut self) -> BTreeMap<PeerId, (View, Accusation)> {
+    pub(super) fn take_accusations(&mut self) -> SortedMap<PeerId, (View, Accusation)> {
         core::mem::take(&mut self.accusations)
     }
 

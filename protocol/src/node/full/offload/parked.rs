@@ -3,11 +3,12 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::Entry;
 use crate::chain::{CheckId, TransactionId};
+use crate::collections::{SortedMap, SortedSet};
 use crate::event::LinkId;
 
 /// The size limit of all parked transactions.
@@ -19,9 +20,9 @@ const MIN_ENTRY_BYTES: usize = 1024;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parked {
     /// No queue is empty.
-    queues: BTreeMap<LinkId, VecDeque<Entry>>,
+    queues: SortedMap<LinkId, VecDeque<Entry>>,
     /// The parked ids. One is removed with its first copy.
-    ids: BTreeSet<(LinkId, TransactionId)>,
+    ids: SortedSet<(LinkId, TransactionId)>,
     bytes: usize,
 }
 

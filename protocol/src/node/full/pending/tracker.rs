@@ -5,12 +5,12 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::block::View;
 use crate::chain::{Chain, Nonce, Operation, Rejection, Transaction, VerifiedTransaction};
+use crate::collections::SortedMap;
 use crate::event::CommandId;
 use crate::identity::{Epoch, PeerId};
 use crate::mesh::{Bucket, Buckets, Rate};
@@ -34,10 +34,10 @@ const LINKS_PER_INTERVAL: usize = 8;
 #[derive(Clone, Debug)]
 pub(crate) struct Pending {
     /// Local commands that are not final yet. Bounded by the mempool.
-    commands: BTreeMap<CommandId, LocalCommand>,
+    commands: SortedMap<CommandId, LocalCommand>,
     /// Those that another transaction with their nonce has replaced in the mempool, and why. Peers
     /// may still hold them.
-    displaced: BTreeMap<CommandId, (VerifiedTransaction, Rejection)>,
+    displaced: SortedMap<CommandId, (VerifiedTransaction, Rejection)>,
     /// The number of nonces that the next own transaction skips. Peers may still hold transactions
     /// that a previous process signed.
     nonce_gap: u64,
@@ -64,8 +64,8 @@ struct LocalCommand {
 impl Pending {
     pub(crate) const fn new(openings: Rate, nonce_gap: u64, now: Time) -> Self {
         Self {
-            commands: BTreeMap::new(),
-            displaced: BTreeMap::new(),
+            commands: SortedMap::new(),
+            displaced: SortedMap::new(),
             nonce_gap,
             openings: Buckets::new(openings, MAX_OPENERS),
             relay_validators: Bucket::new(now, Rate { burst: 4096, per_second: 4000 }),

@@ -16,11 +16,11 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::KeySync;
+use crate::collections::SortedMap;
 use crate::event::LinkId;
 use crate::hooks::{self, Limit, LimitGroup};
 use crate::identity::PeerId;
@@ -51,7 +51,7 @@ const KEY_SYNC_RATE: Rate = Rate { burst: 64, per_second: 4 };
 #[derive(Clone, Debug)]
 pub(crate) struct Circuits {
     own: PeerId,
-    circuits: BTreeMap<LinkId, Circuit>,
+    circuits: SortedMap<LinkId, Circuit>,
     /// Counts down, whereas drivers count up.
     next_id: LinkId,
     refresh_at: Time,
@@ -91,7 +91,7 @@ impl Circuits {
     pub(crate) fn new(own: PeerId, work: Rate) -> Self {
         Self {
             own,
-            circuits: BTreeMap::new(),
+            circuits: SortedMap::new(),
             next_id: LinkId(u64::MAX),
             refresh_at: Time::ZERO,
             last_target: own,
@@ -230,7 +230,7 @@ impl Circuits {
     /// Returns the oldest accepted circuit of the relay that has the most, so that a hostile relay
     /// displaces only its own.
     fn victim(&self) -> Option<LinkId> {
-        let mut counts = BTreeMap::<LinkId, usize>::new();
+        let mut counts = SortedMap::<LinkId, usize>::new();
         for (_, relay) in self.accepted() {
             *counts.entry(relay).or_default() += 1;
         }

@@ -5,10 +5,10 @@
 //! identity as the handshake of a direct link does, and gets the same responses as over such a
 //! link.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use super::{Route, SUPPLEMENT_COST, UNKNOWN_ROTATION_COST};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::Decided;
 use crate::event::LinkId;
 use crate::hooks;
@@ -36,9 +36,9 @@ pub(crate) struct KeySync {
     is_wanted: bool,
     /// The members of the unverified rotation that was such a sign. This node may know no others
     /// that are connected to the relay.
-    hints: BTreeSet<PeerId>,
+    hints: SortedSet<PeerId>,
     /// When each open request times out. The interval between requests bounds their number.
-    asked: BTreeMap<PeerId, Time>,
+    asked: SortedMap<PeerId, Time>,
     /// The round-robin cursor.
     last_asked: Option<PeerId>,
     not_before: Time,

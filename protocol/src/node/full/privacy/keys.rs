@@ -5,7 +5,6 @@
 //! not penalised for contents that it cannot check. Invalid contents use up a work budget instead,
 //! and gossip over its link is dropped while that is empty.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -13,6 +12,7 @@ use core::time::Duration;
 use super::members::{MemberChanges, Membership, Roster, Sponsors};
 use crate::block::{Closing, Height};
 use crate::chain::Chain;
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::{Block, Decided};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
@@ -51,11 +51,11 @@ pub(crate) struct Privacy {
     network: NetworkId,
     sponsors: Sponsors,
     /// The accounts that joined between the proposal of the current key and its taking effect.
-    latecomers: BTreeSet<PeerId>,
+    latecomers: SortedSet<PeerId>,
     rng: Rng,
     /// Both are bounded by the mesh's link limit.
-    strangers: BTreeMap<LinkId, Address>,
-    members: BTreeSet<LinkId>,
+    strangers: SortedMap<LinkId, Address>,
+    members: SortedSet<LinkId>,
     reminders: Bucket,
     last_reminder: Attempt,
     requests: Buckets<LinkId>,
@@ -84,10 +84,10 @@ impl Privacy {
             keyring,
             network,
             sponsors: Sponsors::default(),
-            latecomers: BTreeSet::new(),
+            latecomers: SortedSet::new(),
             rng,
-            strangers: BTreeMap::new(),
-            members: BTreeSet::new(),
+            strangers: SortedMap::new(),
+            members: SortedSet::new(),
             reminders: Bucket::new(now, REMINDER_RATE),
             last_reminder: Attempt(0),
             requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
@@ -141,7 +141,7 @@ impl Privacy {
         self.latecomers.contains(&peer)
     }
 
-    pub(super) fn set_latecomers(&mut self, latecomers: BTreeSet<PeerId>) {
+    pub(super) fn set_latecomers(&mut self, latecomers: SortedSet<PeerId>) {
         self.latecomers = latecomers;
     }
 

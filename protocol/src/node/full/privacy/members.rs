@@ -6,12 +6,12 @@
 //! unless they are named. A claim of a group invitation counts only once its host has approved it,
 //! if the invitation needs that.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::Height;
 use crate::chain::game::GameOperation;
 use crate::chain::{Body, Genesis, Operation, State, Transaction};
+use crate::collections::{SortedMap, SortedSet};
 use crate::consensus::Block;
 use crate::craps::Chips;
 use crate::identity::PeerId;
@@ -26,12 +26,12 @@ pub struct Sponsors {
     start: Height,
     height: Height,
     /// Accounts that already existed at `start`.
-    untraced: BTreeSet<PeerId>,
-    origins: BTreeMap<PeerId, Origin>,
+    untraced: SortedSet<PeerId>,
+    origins: SortedMap<PeerId, Origin>,
     /// The keys of `origins`, sponsors before the accounts that they funded.
     order: Vec<PeerId>,
     /// The hosts whose latest invitation needs approval.
-    approvers: BTreeSet<PeerId>,
+    approvers: SortedSet<PeerId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -54,11 +54,11 @@ struct Origin {
 #[non_exhaustive]
 pub struct MemberChanges {
     /// Keys to exclude, together with those that they brought in.
-    pub without: BTreeSet<PeerId>,
+    pub without: SortedSet<PeerId>,
     /// Keys to include, whatever else applies.
-    pub with: BTreeSet<PeerId>,
+    pub with: SortedSet<PeerId>,
     /// Keys known to belong to tickets. Redeemed tickets are recognised without this.
-    pub tickets: BTreeSet<PeerId>,
+    pub tickets: SortedSet<PeerId>,
 }
 
 /// Why a key does or does not receive the next network key.
@@ -92,13 +92,13 @@ pub enum Membership {
 pub struct Roster {
     state: State,
     sponsors: Sponsors,
-    founders: BTreeSet<PeerId>,
+    founders: SortedSet<PeerId>,
     /// Whether the founders are inherited accounts, which include excluded members.
     is_successor: bool,
-    validators: BTreeSet<PeerId>,
+    validators: SortedSet<PeerId>,
     is_first_key: bool,
     /// Empty if this node has no list.
-    listed: BTreeSet<PeerId>,
+    listed: SortedSet<PeerId>,
     listed_at: Option<Height>,
 }
 
@@ -226,7 +226,7 @@ impl Roster {
         sponsors: &Sponsors,
         genesis: &Genesis,
         state: &State,
-        validators: BTreeSet<PeerId>,
+        validators: SortedSet<PeerId>,
     ) -> Result<Self, RotationError> {
         let key = keyring.key().ok_or(RotationError::NotPrivate)?;
         Ok(Self {
@@ -266,7 +266,7 @@ impl Roster {
     }
 
     /// Determines the membership of every account, listed member and named key.
-    pub fn plan(&self, changes: &MemberChanges) -> BTreeMap<PeerId, Membership> {
+    pub fn plan(&self, changes: &MemberChanges) -> SortedMap<PeerId, Membership> {
         let Sponsors { untraced, origins, order, .. } = &self.sponsors;
         // An earlier release listed every account, so its list is no older than the newest of them.
         let newest = || self.listed.iter().filter_map(|peer| Some(origins.get(peer)?.height)).max();
@@ -276,7 +276,7 @@ impl Roster {
             cutoff: self.listed_at.or_else(newest).unwrap_or(Height(0)),
             holders: self.holders(changes),
             invited: self.invited(),
-            plan: BTreeMap::new(),
+            plan: SortedMap::new(),
         };
         let named = changes.with.iter().chain(&changes.without);
         let others = untraced.iter().chain(&self.listed).chain(&self.validators).chain(named);
@@ -290,7 +290,7 @@ impl Roster {
     ///
     /// No operator reviews these. So they omit those that an excluded member can create alone: by
     /// an open group link, or from a key that looks like somebody else's redeemed ticket.
-    pub(super) fn latecomers(&self) -> BTreeSet<PeerId> {
+    pub(super) fn latecomers(&self) -> SortedSet<PeerId> {
         let origins = &self.sponsors.origins;
         let doubtful = origins.iter().filter(|(peer, origin)| {
             let redeemer = origins.get(&origin.sponsor).and_then(|sponsor| sponsor.forwarded_to);
@@ -306,7 +306,7 @@ impl Roster {
     }
 
     /// The invited members of all games; `None` if no game has had an invitation.
-    fn invited(&self) -> Option<BTreeSet<PeerId>> {
+    fn invited(&self) -> Option<SortedSet<PeerId>> {
         let games = || self.state.games().map(|(_, game)| game);
         let members = games().flat_map(|game| &game.members);
         let invited = members.filter(|(_, member)| !member.is_guest).map(|(peer, _)| *peer);
@@ -314,9 +314,9 @@ impl Roster {
     }
 
     /// The keys through which excluded members received their first chips, each with that member.
-    fn holders(&self, changes: &MemberChanges) -> BTreeMap<PeerId, PeerId> {
+    fn holders(&self, changes: &MemberChanges) -> SortedMap<PeerId, PeerId> {
         let origins = &self.sponsors.origins;
-        let mut holders = BTreeMap::new();
+        let mut holders = SortedMap::new();
         for excluded in changes.without.difference(&changes.with) {
             let mut payee = *excluded;
             while let Some(&Origin { sponsor, .. }) = origins.get(&payee)
@@ -337,9 +337,9 @@ struct Planner<'a> {
     changes: &'a MemberChanges,
     /// Unlisted accounts up to this height were left out on purpose.
     cutoff: Height,
-    holders: BTreeMap<PeerId, PeerId>,
-    invited: Option<BTreeSet<PeerId>>,
-    plan: BTreeMap<PeerId, Membership>,
+    holders: SortedMap<PeerId, PeerId>,
+    invited: Option<SortedSet<PeerId>>,
+    plan: SortedMap<PeerId, Membership>,
 }
 
 impl Planner<'_> {

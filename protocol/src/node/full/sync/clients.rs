@@ -3,12 +3,12 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::block::Height;
 use crate::chain::{Chain, Nonce, SignedTransaction, Transaction, TransactionId};
+use crate::collections::{SortedMap, SortedSet};
 use crate::event::LinkId;
 use crate::identity::PeerId;
 use crate::light::Request;
@@ -39,9 +39,9 @@ const THROTTLE_DURATION: Duration = Duration::from_secs(3);
 #[derive(Clone, Debug)]
 pub(super) struct LightClients {
     /// Bounded by the mesh's link limits.
-    clients: BTreeMap<LinkId, Client>,
+    clients: SortedMap<LinkId, Client>,
     /// The clients' pending transactions, so that resolving one does not visit every client.
-    submitters: BTreeSet<(TransactionId, LinkId)>,
+    submitters: SortedSet<(TransactionId, LinkId)>,
     /// The overload refusals of all links.
     refusals: Bucket,
 }
@@ -49,17 +49,17 @@ pub(super) struct LightClients {
 impl Default for LightClients {
     fn default() -> Self {
         let refusals = Bucket::new(Time::ZERO, TOTAL_REFUSAL_RATE);
-        Self { clients: BTreeMap::new(), submitters: BTreeSet::new(), refusals }
+        Self { clients: SortedMap::new(), submitters: SortedSet::new(), refusals }
     }
 }
 
 #[derive(Clone, Debug)]
 struct Client {
     /// Transactions whose result is still to be reported. At most [`MAX_PENDING`].
-    pending: BTreeMap<TransactionId, SignedTransaction>,
+    pending: SortedMap<TransactionId, SignedTransaction>,
     /// The nonce that each sender is expected to retry after an overload refusal, and until when.
     /// At most [`MAX_PENDING`] senders.
-    refused: BTreeMap<PeerId, (Nonce, Time)>,
+    refused: SortedMap<PeerId, (Nonce, Time)>,
     refusals: Bucket,
     throttled_until: Time,
     /// Whether it has had a pending transaction since its last push.
@@ -74,7 +74,7 @@ impl LightClients {
         if self.contains(link) {
             return false;
         }
-        let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
+        let (pending, refused) = (SortedMap::new(), SortedMap::new());
         let refusals = Bucket::new(now, REFUSAL_RATE);
         let client = Client {
             pending,

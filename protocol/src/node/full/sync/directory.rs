@@ -7,10 +7,10 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::event::{Endpoint, LinkId};
 use crate::identity::PeerId;
 use crate::light::{DIRECTORY_ENTRIES, PushMessage, is_page_endpoint};
@@ -34,9 +34,9 @@ pub(super) struct Directory {
     /// Whether neighbours are asked: for a light node, or for this node's tickets.
     is_wanted: bool,
     /// The links that were asked, each with its peer's endpoints.
-    heard: BTreeMap<LinkId, Vec<Endpoint>>,
+    heard: SortedMap<LinkId, Vec<Endpoint>>,
     /// The links that have asked, and can therefore decode the response.
-    readers: BTreeSet<LinkId>,
+    readers: SortedSet<LinkId>,
     /// Whether `own` has changed since the last update.
     has_own_news: bool,
     due: Option<Time>,

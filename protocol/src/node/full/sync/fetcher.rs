@@ -3,13 +3,13 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::SnapshotConfig;
 use crate::block::{BlockHash, Closing, Header, Height};
 use crate::chain::download::{self, Download};
 use crate::chain::{Offer, is_closing_header};
+use crate::collections::SortedSet;
 use crate::consensus::branches::DISTRUST_TIMEOUT;
 use crate::consensus::{Certified, Consensus, Decided, ValidatorSet};
 use crate::event::{Fault, LinkId};
@@ -33,7 +33,7 @@ pub(super) struct Fetcher {
 #[derive(Clone, Debug, Default)]
 struct Progress {
     /// Links with an outstanding request for an offer.
-    requested: BTreeSet<LinkId>,
+    requested: SortedSet<LinkId>,
     /// Offers whose blocks are proved final.
     verified: Vec<Certified>,
     /// Offers from later epochs, whose validators are not known yet.

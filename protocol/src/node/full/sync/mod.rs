@@ -16,7 +16,6 @@ pub(crate) mod snapshots;
 mod subscribers;
 mod writer;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
@@ -26,6 +25,7 @@ use crate::chain::{
     Chain, Offer, Part, PartAnswer, PartId, Slot, State, TableId, Transaction, TransactionId,
     download,
 };
+use crate::collections::SortedMap;
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
@@ -66,9 +66,9 @@ pub(crate) struct StateSync {
     subscribers: Subscribers,
     directory: Directory,
     /// The open links and circuits that this node has probed.
-    capabilities: BTreeMap<LinkId, PeerCapabilities>,
+    capabilities: SortedMap<LinkId, PeerCapabilities>,
     /// The responses to requests for leaves that are being read, at most one per link.
-    pages: BTreeMap<LinkId, leaves::Page>,
+    pages: SortedMap<LinkId, leaves::Page>,
     nights: Nights,
 }
 

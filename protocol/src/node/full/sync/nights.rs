@@ -1,7 +1,6 @@
 //! The full node's side of the [exchange of night records](crate::node::common::nights).
 
-use alloc::collections::BTreeMap;
-
+use crate::collections::SortedMap;
 use crate::event::{Fault, LinkId};
 use crate::identity::{PeerId, SignatureError};
 use crate::mesh::Lane;
@@ -34,7 +33,7 @@ impl Full {
         let scene = Scene { now_ms, ..Scene::of(self.state(), self.header().time, host)? };
         let night = NightId { host, started: BlockTime(scene.started_ms) };
         let records = self.night_records(night).cloned();
-        Some(Sight { scene, records, links: BTreeMap::new(), has_pending: false })
+        Some(Sight { scene, records, links: SortedMap::new(), has_pending: false })
     }
 
     pub(in crate::node) fn all_night_records(&self) -> impl Iterator<Item = &Dossier> {

@@ -5,7 +5,7 @@
 mod self_check;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -14,6 +14,7 @@ use super::snapshots::WHOLE_BUCKET_BYTES;
 use crate::beacon::Coin;
 use crate::block::{BlockHash, Header, Height, View};
 use crate::chain::{Chain, PartId, SignedTransaction, State, StateKey, TableId};
+use crate::collections::SortedMap;
 use crate::consensus::Finalization;
 use crate::craps::{Moment, Round};
 use crate::hooks::{self, Limit};
@@ -44,14 +45,14 @@ pub(super) struct ProofCache {
     tip: Option<(Header, BlockHash)>,
     proofs: EncodedProofs,
     /// The subscribed tables' timers after the newest block.
-    timers: BTreeMap<TableId, Timers>,
+    timers: SortedMap<TableId, Timers>,
     receipts: Receipts,
 }
 
 /// The encoded proofs for the newest block. Cleared when it is full.
 #[derive(Clone, Debug, Default)]
 struct EncodedProofs {
-    encoded: BTreeMap<ProofKey, Option<Bytes>>,
+    encoded: SortedMap<ProofKey, Option<Bytes>>,
     /// Their total size.
     bytes: usize,
 }
@@ -59,12 +60,12 @@ struct EncodedProofs {
 /// The receipts that were requested, for no particular player.
 #[derive(Clone, Debug, Default)]
 struct Receipts {
-    encoded: BTreeMap<(TableId, Round), Bytes>,
+    encoded: SortedMap<(TableId, Round), Bytes>,
     /// Their keys, oldest first.
     order: VecDeque<(TableId, Round)>,
     /// Their total size.
     bytes: usize,
-    coins: BTreeMap<(Epoch, View), Coin>,
+    coins: SortedMap<(Epoch, View), Coin>,
 }
 
 /// The verdicts of a table that can change with a block's height or time alone: whether the shooter

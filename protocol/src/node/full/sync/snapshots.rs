@@ -7,13 +7,14 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::PartLookup;
 use crate::block::{BlockHash, Header, Height};
 use crate::chain::{PartAnswer, PartId, State};
+use crate::collections::SortedSet;
 use crate::consensus::{self, Certified, Decided, Notarization};
 use crate::event::{LinkId, Record};
 use crate::journal::Entry;
@@ -75,7 +76,7 @@ pub(crate) struct Snapshots {
     /// The newest one at another height, if it is newer than those.
     reserve: Option<Served>,
     /// Links whose peer has announced that it reads slices. Bounded by the number of links.
-    slice_readers: BTreeSet<LinkId>,
+    slice_readers: SortedSet<LinkId>,
 }
 
 /// A snapshot that peers can download.
@@ -107,7 +108,7 @@ impl Snapshots {
             newest: None,
             served: VecDeque::new(),
             reserve: None,
-            slice_readers: BTreeSet::new(),
+            slice_readers: SortedSet::new(),
         }
     }
 

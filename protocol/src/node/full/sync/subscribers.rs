@@ -6,7 +6,6 @@
 #[cfg(any(test, feature = "simulation"))]
 mod self_check;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -15,6 +14,7 @@ use bytes::Bytes;
 use super::proofs::{Known, ProofCache, Timers};
 use crate::block::{Header, Height};
 use crate::chain::{State, StateKey, TableId};
+use crate::collections::SortedMap;
 use crate::craps::{Round, Table};
 use crate::event::LinkId;
 use crate::identity::PeerId;
@@ -39,9 +39,9 @@ const MICROS_PER_BYTE: u64 = 2;
 /// The subscribers, at most one per client link.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Subscribers {
-    all: BTreeMap<LinkId, Subscriber>,
+    all: SortedMap<LinkId, Subscriber>,
     /// The end of the pause of each link that has unsubscribed.
-    pauses: BTreeMap<LinkId, Time>,
+    pauses: SortedMap<LinkId, Time>,
     /// Whether a block became final since the last review.
     has_new_block: bool,
     /// No later than the earliest due push.

@@ -5,7 +5,7 @@
 //! and name, unless the owner has since opened another or closed it. Its ID is therefore reported
 //! only if all of the owner's later transactions are known to have done neither.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::MAX_PENDING;
@@ -13,6 +13,7 @@ use crate::block::Height;
 use crate::chain::{
     Nonce, Operation, StateKey, TableEntry, TableId, TransactionId, VerifiedTransaction,
 };
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::{Dice, Round};
 use crate::event::{CommandId, Notice};
 use crate::identity::PeerId;
@@ -36,9 +37,9 @@ pub(super) struct Effects {
     /// Recent final transactions that closed no table, oldest first.
     finished: VecDeque<Finished>,
     /// Unsettled rolls, each with the height at which its table was last checked.
-    rolls: BTreeMap<(TableId, Round), Height>,
+    rolls: SortedMap<(TableId, Round), Height>,
     /// Rolls whose table has closed or played on since, so that only their receipts have the dice.
-    past_rolls: BTreeSet<(TableId, Round)>,
+    past_rolls: SortedSet<(TableId, Round)>,
 }
 
 #[derive(Clone, Debug)]

@@ -18,7 +18,7 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -27,6 +27,7 @@ use crate::chain::{
     Meta, Nonce, Operation, Rejection, SignedTransaction, StateEntry, StateKey, TransactionId,
     VerifiedTransaction,
 };
+use crate::collections::{SortedMap, SortedSet};
 use crate::craps::Chips;
 use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::PeerId;
@@ -79,16 +80,16 @@ pub(crate) enum Output {
 pub(crate) struct Outbox {
     signer: Signer,
     now: Time,
-    peers: BTreeMap<LinkId, Peer>,
+    peers: SortedMap<LinkId, Peer>,
     /// Operations that are not signed yet, oldest first.
     unsigned: VecDeque<Unsigned>,
-    sent: BTreeMap<TransactionId, Sent>,
+    sent: SortedMap<TransactionId, Sent>,
     /// The latest operations that were signed here, each with a height at which its nonce was unused.
     signed: VecDeque<(VerifiedTransaction, Height)>,
     /// The last proven account of each sender that has something in flight.
-    accounts: BTreeMap<PeerId, ProvenAccount>,
+    accounts: SortedMap<PeerId, ProvenAccount>,
     /// The pending queries.
-    queries: BTreeSet<Query>,
+    queries: SortedSet<Query>,
     effects: Effects,
     search: Search,
     dry_runs: DryRuns,
@@ -142,12 +143,12 @@ impl Outbox {
         Self {
             signer,
             now,
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             unsigned: VecDeque::new(),
-            sent: BTreeMap::new(),
+            sent: SortedMap::new(),
             signed: VecDeque::new(),
-            accounts: BTreeMap::new(),
-            queries: BTreeSet::new(),
+            accounts: SortedMap::new(),
+            queries: SortedSet::new(),
             effects: Effects::default(),
             search: Search::default(),
             dry_runs: DryRuns::default(),
@@ -526,8 +527,8 @@ impl Outbox {
     /// Starts queries for the state that is unknown or may have changed.
     fn request_proofs(&mut self, follower: &Follower) {
         let (own, height) = (self.signer.peer(), follower.height());
-        let mut needed = BTreeSet::new();
-        let mut senders = BTreeSet::new();
+        let mut needed = SortedSet::new();
+        let mut senders = SortedSet::new();
         for sent in self.sent.values() {
             let sender = sent.transaction.transaction().sender.peer;
             senders.insert(sender);

@@ -5,7 +5,6 @@
 //! rule the transaction out: a no-op uses its nonce, or its round passes. If that takes too long,
 //! the command is reported as in doubt, and the transaction stays tracked.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -13,6 +12,7 @@ use super::sent::{MAX_RESEND_INTERVAL, Report, Sent, Statuses, refusals_in};
 use super::{MAX_PENDING, Outbox, Peer, STATUS_TIMEOUT};
 use crate::block::{Height, ValidatorIndex};
 use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
+use crate::collections::SortedMap;
 use crate::craps::TableError;
 use crate::event::{CommandError, LinkId, Notice};
 use crate::hooks::flaw;
@@ -204,7 +204,7 @@ impl Outbox {
 /// The reason for a refusal that most validators gave, or else most peers. Any one peer may lie.
 pub(super) fn prevailing_reason(
     statuses: &Statuses,
-    peers: &BTreeMap<LinkId, Peer>,
+    peers: &SortedMap<LinkId, Peer>,
     follower: &Follower,
 ) -> Option<CommandError> {
     let refusals: Vec<(LinkId, CommandError)> = refusals_in(statuses).collect();
@@ -219,7 +219,7 @@ pub(super) fn prevailing_reason(
 
 /// The number of validators with a link for which `holds` is true.
 pub(super) fn count_validators(
-    peers: &BTreeMap<LinkId, Peer>,
+    peers: &SortedMap<LinkId, Peer>,
     follower: &Follower,
     holds: &dyn Fn(LinkId) -> bool,
 ) -> usize {
@@ -236,7 +236,7 @@ impl Sent {
     pub(super) fn is_withheld(
         &self,
         now: Time,
-        peers: &BTreeMap<LinkId, Peer>,
+        peers: &SortedMap<LinkId, Peer>,
         follower: &Follower,
     ) -> bool {
         !self.is_exposed

@@ -1,11 +1,11 @@
 //! A transaction that has been sent, with what peers have said about it.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::refusals::Refusal;
 use crate::block::Height;
 use crate::chain::{Nonce, Proof, Rejection, VerifiedTransaction};
+use crate::collections::SortedMap;
 use crate::event::{CommandError, CommandId, LinkId};
 use crate::identity::PeerId;
 use crate::light::{Reason, RejectReason};
@@ -18,7 +18,7 @@ pub(super) const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
 pub(super) const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
 
 /// The peers that were asked about a transaction, each with its response, if any.
-pub(super) type Statuses = BTreeMap<LinkId, Option<Result<(), Reason>>>;
+pub(super) type Statuses = SortedMap<LinkId, Option<Result<(), Reason>>>;
 
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
@@ -37,7 +37,7 @@ pub(super) struct Sent {
     pub(super) is_overruled: bool,
     pub(super) refusal: Option<Refusal>,
     /// Peers' proofs of inclusion, held until the block's header is known.
-    pub(super) proofs: BTreeMap<LinkId, (Height, Proof)>,
+    pub(super) proofs: SortedMap<LinkId, (Height, Proof)>,
     /// Set once its nonce is known to be used.
     pub(super) used: Option<UsedNonce>,
     /// The height above which it is searched for.
@@ -81,13 +81,13 @@ impl Sent {
             report,
             since: now,
             height,
-            statuses: BTreeMap::new(),
+            statuses: SortedMap::new(),
             resend_at: now,
             interval: MIN_RESEND_INTERVAL,
             is_exposed: false,
             is_overruled: false,
             refusal: None,
-            proofs: BTreeMap::new(),
+            proofs: SortedMap::new(),
             used: None,
             searched: Height(expires.0.saturating_sub(EXPIRES_AFTER_BLOCKS)),
             is_absent_below: false,

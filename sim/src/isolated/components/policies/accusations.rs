@@ -1,11 +1,10 @@
 //! Checks when a validator submits evidence (V1), and which evidence it keeps out of the chain (V5).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anyhow::{Context as _, Result};
 use bitcraps_protocol::beacon::generation::{self, Deal, Record, RunId, SignedRecord};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Accusation, Operation, rules};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{Evidence, Message, Statement};
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::simulation::Simulation;
@@ -28,7 +27,7 @@ pub(crate) fn timing(rng: &mut TestRng) -> Result<()> {
     let mut innocent = stage.others();
     // No block includes the accusations, and the mempool has room for only ten.
     innocent.truncate(9);
-    let mut held = BTreeMap::new();
+    let mut held = SortedMap::new();
     for _ in rng.steps(40) {
         if let Some(guilty) = innocent.pop_if(|_| one_in(rng, 3)) {
             stage.unaccused.insert(stage.peer(guilty));
@@ -41,7 +40,7 @@ pub(crate) fn timing(rng: &mut TestRng) -> Result<()> {
         let leads = (view..view + ACCUSING_LEADERS).any(|it| stage.leader(View(it)) == stage.own);
         held.retain(|_, since| size > FEW_VALIDATORS && !leads && view < since.0 + LONGEST_WAIT);
         let what = format!("the evidence that it holds back among {size} validators");
-        same(&what, &stage.unaccused, &BTreeSet::from_iter(held.keys().copied()))?;
+        same(&what, &stage.unaccused, &SortedSet::from_iter(held.keys().copied()))?;
         stage.idle()?;
     }
     Ok(())

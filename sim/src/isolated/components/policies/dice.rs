@@ -1,7 +1,5 @@
 //! Dice keys, rolls and coins on a [`Stage`].
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, Result, bail};
 use bitcraps_protocol::beacon::generation::{
     self, Attest, Deal, Generation, Participant, Record, SignedRecord, Statement, Step,
@@ -9,6 +7,7 @@ use bitcraps_protocol::beacon::generation::{
 use bitcraps_protocol::beacon::{CoinId, CoinProof, DiceKeyId, SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Body, Change, Operation, PendingRoll, TableId};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
 use bitcraps_protocol::wire::{List, Text};
@@ -135,7 +134,7 @@ impl Stage {
         let state = self.chain.state();
         state.dice_keys().for_each(|(_, key)| self.rolls.know(key.hash(), key.version));
         let body = Body::decode(&block.body)?;
-        let mut reported = BTreeSet::new();
+        let mut reported = SortedSet::new();
         for (table, round, dice) in self.rolls.note(&block.header, &body) {
             reported.insert((table, round));
             // A table may close with its last roll.

@@ -1,10 +1,9 @@
 //! Checks the wait for the attestations of a dice key (F6) to the millisecond, for a network's first
 //! key and a later one, and the refusal of rolls for a pending complaint.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::chain::{Operation, TableId, rules};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::craps::{Bet, Round};
 use bitcraps_protocol::event::LinkId;
@@ -26,8 +25,8 @@ struct Test {
     stage: Stage,
     deviations: Deviations,
     /// The last vote or link of each absent validator that this process has seen.
-    contacts: BTreeMap<usize, BlockTime>,
-    links: BTreeMap<usize, LinkId>,
+    contacts: SortedMap<usize, BlockTime>,
+    links: SortedMap<usize, LinkId>,
     shooter: usize,
     table: TableId,
     key_time: BlockTime,
@@ -49,8 +48,8 @@ pub(crate) fn test(rng: &mut TestRng) -> Result<()> {
             no_attestation: cast[..missing].to_vec(),
             ..Deviations::default()
         },
-        contacts: BTreeMap::new(),
-        links: BTreeMap::new(),
+        contacts: SortedMap::new(),
+        links: SortedMap::new(),
         table: TableId(0),
         key_time: BlockTime(0),
         failed_views: 0,

@@ -4,7 +4,6 @@
 //! monotonic clock hardly moves, so no view times out. Every transaction that it submits by itself
 //! is compared with the [model](Governance) at once, and the [`History`] of rolls with the state.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
@@ -15,6 +14,7 @@ use bitcraps_protocol::chain::{
     Chain, Change, Genesis, Nonce, Operation, SignedTransaction, Slot, State, Transaction,
     ValidatorCard, VerifiedTransaction, rules,
 };
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::consensus::{
     Block, Decided, Finalization, Justification, Message, Notarization, Request, Statement, Status,
     ViewRequest, Vote,
@@ -61,18 +61,18 @@ pub(super) struct Stage {
     /// The earliest view of the next block.
     pub(super) view: View,
     /// The members that neither vote nor lead.
-    pub(super) absent: BTreeSet<usize>,
+    pub(super) absent: SortedSet<usize>,
     /// The final headers, with their leaders and those of the views that they skip.
     pub(super) history: Vec<(Header, usize, Vec<usize>)>,
     /// The dice keys whose coins are never recorded.
-    pub(super) withheld: BTreeSet<DiceKeyId>,
-    pub(super) shares: BTreeMap<DiceKeyId, Vec<ShareSecret>>,
+    pub(super) withheld: SortedSet<DiceKeyId>,
+    pub(super) shares: SortedMap<DiceKeyId, Vec<ShareSecret>>,
     /// Reads the rolls from the final blocks alone.
     pub(super) rolls: History,
     pub(super) removes_dealers: bool,
     pub(super) requested: Option<u32>,
     /// The validators against which the node has evidence that it has not submitted.
-    pub(super) unaccused: BTreeSet<PeerId>,
+    pub(super) unaccused: SortedSet<PeerId>,
     /// The node's transactions that are in its mempool.
     pub(super) pending: Vec<SignedTransaction>,
     /// The node's votes in this epoch, and its proposals.
@@ -82,7 +82,7 @@ pub(super) struct Stage {
     view_request: Option<ViewRequest>,
     /// The key generation records that it has sent to single neighbours.
     pub(super) sent_records: Vec<(LinkId, SignedRecord)>,
-    greetings: BTreeMap<usize, u32>,
+    greetings: SortedMap<usize, u32>,
     notarization: Option<Notarization>,
     simulation: Simulation,
     source: LinkId,
@@ -113,19 +113,19 @@ impl Stage {
             rig,
             clock: START,
             view: View(1),
-            absent: BTreeSet::new(),
+            absent: SortedSet::new(),
             history: Vec::new(),
-            withheld: BTreeSet::new(),
-            shares: BTreeMap::new(),
+            withheld: SortedSet::new(),
+            shares: SortedMap::new(),
             removes_dealers: true,
             requested: None,
-            unaccused: BTreeSet::new(),
+            unaccused: SortedSet::new(),
             pending: Vec::new(),
             votes: Vec::new(),
             proposed: Vec::new(),
             view_request: None,
             sent_records: Vec::new(),
-            greetings: BTreeMap::new(),
+            greetings: SortedMap::new(),
             notarization: None,
             simulation,
             source,

@@ -255,7 +255,7 @@ fn repetition_completes_a_restore_that_is_killed_at_any_step() {
 #[test]
 fn backup_restore_warns_until_it_finds_the_files() {
     let copy = OldCopy::restored();
-    let Game { machine: Machine { data_dir, genesis, keypair, .. }, target, now, .. } = &copy.game;
+    let Game { machine: Machine { data_dir, keypair, .. }, target, now, .. } = &copy.game;
     let verified = crate::backup::verify((target, &copy.backups), keypair).unwrap();
     let warns = || {
         copy.game.restorer().restore_secrets(&verified, keypair, (target, &copy.backups)).unwrap();

@@ -5,12 +5,12 @@
 //! Sequences mix nights, restores, returns to an earlier state, wrong clocks, cleanups by age, and lost
 //! or damaged files in the journal and the target.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::event::Label;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
@@ -56,10 +56,10 @@ struct Model {
     error: i64,
     nights: u64,
     /// The real time at which each file in the target appeared.
-    written: BTreeMap<PathBuf, u64>,
+    written: SortedMap<PathBuf, u64>,
     promise: Option<Promise>,
     /// The blocks that the target must have, unless it is harmed.
-    held: BTreeSet<BlockHash>,
+    held: SortedSet<BlockHash>,
     /// Whether a file in the target may be damaged, which the node finds only after some days.
     has_damage: bool,
     has_set_clock: bool,
@@ -146,9 +146,9 @@ fn run(is_private: bool, steps: &[Step]) {
         time: START_SECONDS,
         error: 0,
         nights: 0,
-        written: BTreeMap::new(),
+        written: SortedMap::new(),
         promise: None,
-        held: BTreeSet::new(),
+        held: SortedSet::new(),
         has_damage: false,
         has_set_clock: false,
         has_earlier_backup: false,
@@ -318,7 +318,7 @@ impl Model {
         Restorer::new(data_dir, Some(&target), self.now()).restore(genesis, keypair)
     }
 
-    fn blocks_in(&self, data_dir: &DataDir) -> BTreeMap<Height, BlockHash> {
+    fn blocks_in(&self, data_dir: &DataDir) -> SortedMap<Height, BlockHash> {
         let directory = journal::directory(data_dir.directory());
         let records = Scanner::open(&directory, self.machine.origin()).unwrap();
         let blocks = tips(records.filter(|record| matches!(record.label, Label::Block(_))));

@@ -9,11 +9,11 @@ mod oracle;
 mod program;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
@@ -153,7 +153,7 @@ fn advice_leads_to_the_best_game_that_plays() {
         failure_persistence: None,
         ..ProptestConfig::with_cases(bitcraps_protocol::testing::sampling::choose(20, 64))
     };
-    let counts = RefCell::new(BTreeMap::<_, u32>::new());
+    let counts = RefCell::new(SortedMap::<_, u32>::new());
     proptest!(config, |(sequence in sequence())| {
         for situation in sequence.run().map_err(TestCaseError::fail)? {
             *counts.borrow_mut().entry(situation).or_default() += 1;
@@ -346,7 +346,7 @@ fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
 }
 
 impl Sequence {
-    fn assert_passes(&self) -> BTreeSet<&'static str> {
+    fn assert_passes(&self) -> SortedSet<&'static str> {
         self.run().unwrap_or_else(|failure| panic!("{failure}"))
     }
 
@@ -361,7 +361,7 @@ impl Sequence {
     }
 
     /// Returns the situations that it reached, or the failure with a transcript.
-    fn run(&self) -> Result<BTreeSet<&'static str>, String> {
+    fn run(&self) -> Result<SortedSet<&'static str>, String> {
         let root = scratch();
         let mut host = Host::new(root.path(), self.is_private);
         let result = catch_unwind(AssertUnwindSafe(|| self.play(root.path(), &mut host)));
@@ -374,8 +374,8 @@ impl Sequence {
         })
     }
 
-    fn play(&self, root: &Path, host: &mut Host) -> BTreeSet<&'static str> {
-        let mut reached = BTreeSet::from(["all"]);
+    fn play(&self, root: &Path, host: &mut Host) -> SortedSet<&'static str> {
+        let mut reached = SortedSet::from(["all"]);
         let mut copies = Vec::new();
         let mut events = self.weeks.iter().flat_map(|(events, _)| events);
         earlier::set(events.any(|event| matches!(event, Event::Upgrade | Event::OmitFiles { .. })));

@@ -1,12 +1,12 @@
 //! Changes of the validators: `network change`, `approve`, `confirm` and their relatives. A command
 //! succeeds only once its request is final, and warns before a change lowers the fault tolerance.
 
-use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use bitcraps_api::{CauseCode, ChangeRequest, ChangesView, ProposalStage, ProposalView};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_tokio::api_client::Client;
 use tokio::time::{Instant, sleep};
 
@@ -179,7 +179,7 @@ fn warning_for(view: &ChangesView, request: &ChangeRequest) -> Option<String> {
             found.map_or(who, |it| &it.peer)
         });
         let marked = view.marked.iter().map(|mark| &mark.validator.peer);
-        let leaving: BTreeSet<&String> = named.chain(marked).collect();
+        let leaving: SortedSet<&String> = named.chain(marked).collect();
         return warning(count, (count + add.len()).saturating_sub(leaving.len()));
     }
     let ChangeRequest::Approve { proposer } = request else { return None };

@@ -1,10 +1,10 @@
 //! `nearby`: networks, tables and nodes on the local network and over Bluetooth.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_host::net::lan;
 use bitcraps_host::net::lan::{Found, Tables};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_tokio_node::radio;
 use bitcraps_tokio_node::radio::Heard;
 use serde::Serialize;
@@ -82,7 +82,7 @@ impl TablesView {
 }
 
 fn by_network(found: Vec<Found>) -> NearbyView {
-    let mut networks: BTreeMap<_, NetworkView> = BTreeMap::new();
+    let mut networks: SortedMap<_, NetworkView> = SortedMap::new();
     for Found { network, name, node, tables, addresses } in found {
         let known = networks.entry((network.clone(), name.clone())).or_insert_with(|| {
             let (name, tables) = (Some(name), TablesView::default());

@@ -1,9 +1,9 @@
 //! `audit …`: verifies and reads the node's signed audit log.
 
-use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use bitcraps_host::observe::audit;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_store::Identity;
 use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;
@@ -19,7 +19,7 @@ struct View {
     first: u64,
     from_ms: Option<u64>,
     to_ms: Option<u64>,
-    events: BTreeMap<String, u64>,
+    events: SortedMap<String, u64>,
 }
 
 /// `bitcraps audit …`. Every subcommand verifies what it reads; the node may be running.

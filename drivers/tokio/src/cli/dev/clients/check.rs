@@ -1,7 +1,6 @@
 //! Compares a history with its chain.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use serde::Serialize;
 
 use super::history::{Demand, History, Outcome, Read, Transfer, Write};
@@ -47,7 +46,7 @@ impl Tally {
         let reads = |counts: fn(&&Read) -> bool| answered.clone().filter(counts).count() as u64;
         let acknowledged = writes(|it| it.height().is_some()).map(|it| it.payment.amount);
         Self {
-            acknowledged: acknowledged.collect::<BTreeSet<_>>().len() as u64,
+            acknowledged: acknowledged.collect::<SortedSet<_>>().len() as u64,
             effect_none: writes(|it| it.outcome == Outcome::None).count() as u64,
             effect_unknown: writes(|it| it.outcome == Outcome::Unknown).count() as u64,
             retries: writes(|it| it.payment.retry > 0).count() as u64,
@@ -80,10 +79,10 @@ pub(super) fn problems(history: &History) -> Vec<String> {
     broken.chain(gaps.map(|what| format!("the history has no {what}"))).collect()
 }
 
-fn violations(history: &History) -> BTreeMap<Violation, Vec<String>> {
+fn violations(history: &History) -> SortedMap<Violation, Vec<String>> {
     let index = Index::of(history);
-    let mut found = BTreeMap::<_, Vec<_>>::new();
-    let mut payments = BTreeMap::<_, Vec<_>>::new();
+    let mut found = SortedMap::<_, Vec<_>>::new();
+    let mut payments = SortedMap::<_, Vec<_>>::new();
     for write in &history.writes {
         payments.entry(write.payment.amount).or_default().push(write);
     }
@@ -107,11 +106,11 @@ fn violations(history: &History) -> BTreeMap<Violation, Vec<String>> {
 struct Index<'a> {
     history: &'a History,
     /// The chain's transfers with their heights, by amount.
-    paid: BTreeMap<u64, Vec<(u64, &'a Transfer)>>,
+    paid: SortedMap<u64, Vec<(u64, &'a Transfer)>>,
     /// The total that each account has received, by height.
-    received: BTreeMap<&'a str, BTreeMap<u64, u64>>,
+    received: SortedMap<&'a str, SortedMap<u64, u64>>,
     /// The highest block that any response has named, by time.
-    reported: BTreeMap<u64, u64>,
+    reported: SortedMap<u64, u64>,
 }
 
 impl<'a> Index<'a> {
@@ -128,7 +127,7 @@ impl<'a> Index<'a> {
         let writes = history.writes.iter().map(|write| (write.span.end_us, write.height()));
         let reads = history.reads.iter().map(|read| (read.span.end_us, read.height));
         let mut highest = 0;
-        for (end_us, height) in writes.chain(reads).collect::<BTreeSet<_>>() {
+        for (end_us, height) in writes.chain(reads).collect::<SortedSet<_>>() {
             highest = highest.max(height.unwrap_or(0));
             index.reported.insert(end_us, highest);
         }

@@ -1,11 +1,11 @@
 //! The clients' requests and responses, and the chain to compare them with. This is the format of
 //! `--save-history`. Times are microseconds since the start of the run, on one monotonic clock.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{bail, ensure};
 use bitcraps_protocol::chain::{Body, Operation};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_store::journal;
 use serde::Serialize;
@@ -22,7 +22,7 @@ pub(super) struct History {
     pub(super) writes: Vec<Write>,
     pub(super) reads: Vec<Read>,
     /// The final chain, by height.
-    pub(super) blocks: BTreeMap<u64, Block>,
+    pub(super) blocks: SortedMap<u64, Block>,
 }
 
 /// A node, and a period in which it had a request or a fault.
@@ -120,8 +120,8 @@ impl Write {
 
 /// Decodes the blocks in the journals of stopped nodes, with their transfers above the height
 /// `after`. Fails unless they form one chain.
-pub(super) fn read_chain(nodes: &[PathBuf], after: u64) -> anyhow::Result<BTreeMap<u64, Block>> {
-    let mut blocks = BTreeMap::new();
+pub(super) fn read_chain(nodes: &[PathBuf], after: u64) -> anyhow::Result<SortedMap<u64, Block>> {
+    let mut blocks = SortedMap::new();
     for node in nodes {
         let (name, mut stored) = (node.display(), Vec::new());
         let findings = journal::check(&journal::directory(node), |record| {

@@ -11,7 +11,7 @@ mod spelling;
 mod tests;
 mod words;
 
-use std::collections::BTreeMap;
+use bitcraps_protocol::collections::SortedMap;
 
 use self::query::{Query, Rules};
 use self::ranking::{Match, Ranking};
@@ -32,7 +32,7 @@ pub(super) struct Found<'a> {
     /// The best sections first.
     pub(super) hits: Vec<Hit<'a>>,
     /// The words that the manual lacks, each with the similar one that was searched for instead.
-    pub(super) corrected: BTreeMap<String, String>,
+    pub(super) corrected: SortedMap<String, String>,
     /// The other words that the manual lacks.
     pub(super) ignored: Vec<String>,
 }
@@ -50,7 +50,7 @@ pub(super) fn search<'a>(pages: &'a [Page], text: &str) -> Found<'a> {
     let rules = Rules::load();
     let keywords = Keywords::load();
     let sections: Vec<_> = pages.iter().flat_map(|page| sections::split(page, &keywords)).collect();
-    let mut query = Query::parse(&rules, text, &BTreeMap::new());
+    let mut query = Query::parse(&rules, text, &SortedMap::new());
     let mut ranking = Ranking::new(&query, &sections);
     let correct = |word: String| {
         let spelling = spelling::nearest(&word, &sections, &rules.words())?;
@@ -61,7 +61,7 @@ pub(super) fn search<'a>(pages: &'a [Page], text: &str) -> Found<'a> {
         .into_iter()
         .filter(|word| !word.contains(' '))
         .take(MAX_CORRECTIONS);
-    let corrected: BTreeMap<_, _> = unknown.filter_map(correct).collect();
+    let corrected: SortedMap<_, _> = unknown.filter_map(correct).collect();
     if !corrected.is_empty() {
         query = Query::parse(&rules, text, &corrected);
         ranking = Ranking::new(&query, &sections);

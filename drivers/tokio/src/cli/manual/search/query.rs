@@ -1,8 +1,8 @@
 //! Turns a question into the terms to look for, and finds those terms in a text.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 
+use bitcraps_protocol::collections::SortedMap;
 use serde::Deserialize;
 
 use super::words;
@@ -16,7 +16,7 @@ const MAX_WORDS: usize = 40;
 pub(super) struct Rules {
     stop_words: String,
     pub(super) synonyms: Vec<String>,
-    pub(super) weights: BTreeMap<String, f32>,
+    pub(super) weights: SortedMap<String, f32>,
 }
 
 /// The stems of consecutive words.
@@ -37,9 +37,9 @@ impl Rules {
     }
 
     /// Returns the synonyms of the phrases that may occur in `stems`.
-    fn thesaurus(&self, stems: &[String]) -> BTreeMap<Phrase, Vec<&str>> {
+    fn thesaurus(&self, stems: &[String]) -> SortedMap<Phrase, Vec<&str>> {
         let may_occur = |text: &&str| stems.iter().any(|stem| text.starts_with(prefix(stem)));
-        let mut thesaurus = BTreeMap::<_, Vec<_>>::new();
+        let mut thesaurus = SortedMap::<_, Vec<_>>::new();
         for line in &self.synonyms {
             let (typed, meant) = line.split_once(" => ").unwrap_or((line, line));
             for text in typed.split(", ").filter(may_occur) {
@@ -84,7 +84,7 @@ pub(super) struct Query {
     /// Indices into `stems` by [`initials`], so that few words of a text need stemming.
     by_initials: Box<[Vec<usize>]>,
     /// The words of the texts so far that start like a stem, and the index of their stem.
-    stemmed: RefCell<BTreeMap<String, Option<usize>>>,
+    stemmed: RefCell<SortedMap<String, Option<usize>>>,
 }
 
 struct Stem {
@@ -95,7 +95,11 @@ struct Stem {
 
 impl Query {
     /// Parses a question, with other words in the place of the keys of `corrections`.
-    pub(super) fn parse(rules: &Rules, text: &str, corrections: &BTreeMap<String, String>) -> Self {
+    pub(super) fn parse(
+        rules: &Rules,
+        text: &str,
+        corrections: &SortedMap<String, String>,
+    ) -> Self {
         let mut query = Self {
             terms: Vec::new(),
             stems: Vec::new(),

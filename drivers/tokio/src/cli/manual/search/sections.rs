@@ -1,6 +1,6 @@
 //! Splits a page's Markdown into sections and passages.
 
-use std::collections::BTreeMap;
+use bitcraps_protocol::collections::SortedMap;
 
 use super::Page;
 
@@ -8,7 +8,7 @@ use super::Page;
 const GLOSSARY: &str = "Glossary";
 
 /// The contents of `keywords.toml`: text by a page's title and a heading.
-pub(super) struct Keywords(pub(super) BTreeMap<String, BTreeMap<String, String>>);
+pub(super) struct Keywords(pub(super) SortedMap<String, SortedMap<String, String>>);
 
 impl Keywords {
     pub(super) fn load() -> Self {

@@ -1,7 +1,8 @@
 //! Finds the manual's spelling of a word that it lacks.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+
+use bitcraps_protocol::collections::SortedMap;
 
 use super::sections::Section;
 use super::words;
@@ -18,7 +19,7 @@ pub(super) fn nearest(typed: &str, sections: &[Section], also_known: &str) -> Op
     };
     // People rarely mistype the first letter.
     let initial = typed.as_bytes()[0];
-    let mut counts = BTreeMap::<String, usize>::new();
+    let mut counts = SortedMap::<String, usize>::new();
     let mut count_in = |text: &str| {
         let text = words::lowercase(text);
         // What follows the previous word in `typed`, if that starts with it.

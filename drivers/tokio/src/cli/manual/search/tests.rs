@@ -93,7 +93,7 @@ fn every_form_of_a_word_finds_the_others() {
     let rules = Rules::load();
     for family in families {
         for word in family.split(' ') {
-            let query = Query::parse(&rules, word, &BTreeMap::new());
+            let query = Query::parse(&rules, word, &SortedMap::new());
             let all = families.iter().flat_map(|family| family.split(' '));
             let found: Vec<_> = all.filter(|other| !query.find_in(other).is_empty()).collect();
             assert_eq!(found.join(" "), family, "{word}");

@@ -5,7 +5,6 @@ mod node;
 mod words;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -13,6 +12,7 @@ use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_host::api::PendingCommand;
 use bitcraps_host::runtime::records::NightStart;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::night::NightHost;
 use bitcraps_protocol::night::director::{ChoiceError, Director};
 use bitcraps_protocol::night::host::{
@@ -60,7 +60,7 @@ pub(crate) struct Driver<'a> {
     started_at: Instant,
     /// The steps that are under way.
     tasks: FuturesUnordered<LocalBoxFuture<'a, Done>>,
-    replies: BTreeMap<u64, oneshot::Sender<Result<Outcome, RequestError>>>,
+    replies: SortedMap<u64, oneshot::Sender<Result<Outcome, RequestError>>>,
     /// The number of the latest command, and of the one that is being carried out.
     last_command: u64,
     running_command: Option<u64>,
@@ -117,7 +117,7 @@ impl<'a> Driver<'a> {
             rematch,
             started_at: Instant::now(),
             tasks: FuturesUnordered::new(),
-            replies: BTreeMap::new(),
+            replies: SortedMap::new(),
             last_command: 0,
             running_command: None,
             starting: None,

@@ -1,12 +1,12 @@
 //! Reads the host's node for its machine: the [`Sight`], and the events that wake it.
 
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use bitcraps_host::runtime::Handle;
 use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::chain::TableEntry;
 use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::night::host::{Link, Request, Sight};
 use bitcraps_protocol::node::Node;
@@ -49,7 +49,7 @@ fn entries(node: &Node) -> Option<Entries> {
 
 /// Returns a signal for the links that come and go.
 pub(super) fn link_changes(handle: &Handle) -> mpsc::Receiver<()> {
-    let mut linked = BTreeSet::new();
+    let mut linked = SortedSet::new();
     signal::on(handle, move |notice| match notice {
         // A peer that is linked may open further links.
         Notice::PeerUp { peer, .. } => linked.insert(*peer),

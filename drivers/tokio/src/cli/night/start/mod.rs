@@ -9,7 +9,6 @@ mod record;
 mod renewal;
 mod restart;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
@@ -20,6 +19,7 @@ use bitcraps_host::api::{GroupTerms, HistoryQuery, bank_name};
 use bitcraps_host::runtime::Handle;
 use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::{Director, Lobby, Settings as NightOptions};
@@ -528,8 +528,8 @@ async fn funds(
 async fn ban(
     client: &Client,
     table: u32,
-    removed: &BTreeSet<PeerId>,
-    muted: &BTreeSet<PeerId>,
+    removed: &SortedSet<PeerId>,
+    muted: &SortedSet<PeerId>,
 ) -> anyhow::Result<()> {
     for player in removed.iter().map(PeerId::to_string) {
         execute(client, OperationRequest::Remove { table, player }).await?;

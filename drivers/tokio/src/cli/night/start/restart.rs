@@ -84,7 +84,6 @@ impl Tonight {
 
 #[cfg(test)]
 mod tests {
-
     use super::Restart::{Continue, NewNight, RenewLink};
     use super::*;
     use crate::cli::args::{Cli, Command};

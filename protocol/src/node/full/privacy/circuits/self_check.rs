@@ -1,8 +1,7 @@
 //! Checks the number of circuits, their relays and their rate limits.
 
-use alloc::collections::BTreeSet;
-
 use super::Circuits;
+use crate::collections::SortedSet;
 use crate::mesh::Rate;
 use crate::self_check::{Checked, OpenLinks, at_most, ensure};
 
@@ -12,7 +11,7 @@ impl Circuits {
     pub(crate) fn self_check(&self, open: &OpenLinks) -> Checked {
         let circuits = || self.circuits.values();
         open.include("a circuit", circuits().map(|circuit| circuit.relay))?;
-        let peers = BTreeSet::from_iter(circuits().map(|circuit| circuit.peer));
+        let peers = SortedSet::from_iter(circuits().map(|circuit| circuit.peer));
         ensure!(peers.len() == self.circuits.len(), "a peer has two circuits");
         let own = circuits().filter(|circuit| circuit.is_own).count();
         at_most("circuits that this node has opened", own, 3)?;

@@ -3,11 +3,11 @@
 //! say.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::keyring::NetworkKey;
 
 use crate::backup::{self, Directory};
@@ -24,7 +24,7 @@ const EXTENDED: [&str; 2] = ["group-link", "key-copies"];
 pub(super) struct Oracle {
     /// The last block of each night, and its `--remove-dealers`.
     nights: Vec<(Header, bool)>,
-    backups: BTreeMap<String, Written>,
+    backups: SortedMap<String, Written>,
 }
 
 /// A backup as it was written.

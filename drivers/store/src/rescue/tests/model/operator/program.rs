@@ -1,7 +1,6 @@
 //! The model's `bitcraps`. It runs the typed commands of the advice with the calls that the real
 //! program makes to this crate. A command knows only its own arguments and the disks.
 
-use std::collections::BTreeSet;
 use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,6 +8,7 @@ use std::path::{Path, PathBuf};
 use bitcraps_api::phrase;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::{decode, encode};
@@ -48,7 +48,7 @@ pub(super) struct Program {
     pub(super) now: u64,
     pub(super) transcript: Vec<String>,
     /// The [`SITUATIONS`](super::SITUATIONS) since the last night.
-    pub(super) reached: BTreeSet<&'static str>,
+    pub(super) reached: SortedSet<&'static str>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -94,7 +94,7 @@ impl Program {
             has_early_guest: false,
             now: START_SECONDS,
             transcript: Vec::new(),
-            reached: BTreeSet::new(),
+            reached: SortedSet::new(),
         }
     }
 

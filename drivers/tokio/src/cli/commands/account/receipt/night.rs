@@ -1,10 +1,9 @@
 //! `verify` for the file of `standings --export`: a tournament's places, computed offline from the
 //! host's signed record and the receipts of its rolls.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bitcraps_api::explain::{anchor, is_dealt};
 use bitcraps_api::{FailedView, TrustView, parse_peer};
+use bitcraps_protocol::collections::{SortedMap, SortedSet};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{Check, NightProof, ProofError, Report, Standing, Terms, counted};
 use bitcraps_protocol::receipt::{Step, Trust};
@@ -38,14 +37,14 @@ pub(crate) struct Verdict {
     played: u32,
     places: Vec<Place>,
     /// The exporter's labels, by key.
-    unproved_labels: BTreeMap<PeerId, String>,
+    unproved_labels: SortedMap<PeerId, String>,
     pub(crate) score_check: Check,
     /// The weakest trust assumption among the rolls.
     trust: Option<TrustView>,
     #[serde(skip)]
     rules: [String; 3],
     #[serde(skip)]
-    rounds: BTreeSet<u64>,
+    rounds: SortedSet<u64>,
     #[serde(skip)]
     may_be_redrawn: bool,
 }
@@ -208,7 +207,7 @@ impl Verdict {
             score_check: check,
             trust: None,
             rules: tournament.rules(),
-            rounds: BTreeSet::new(),
+            rounds: SortedSet::new(),
             may_be_redrawn: false,
         };
         for receipt in proof.receipts() {

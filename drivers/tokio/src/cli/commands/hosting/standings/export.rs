@@ -1,7 +1,6 @@
 //! `standings --export`: saves a tournament's signed record with the receipts of its rolls, so that
 //! `verify` can compute its places offline.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -9,6 +8,7 @@ use anyhow::Context as _;
 use bitcraps_api::{CauseCode, Code, GameView, RequestError};
 use bitcraps_host::api::night_records::{self, StoredNight};
 use bitcraps_protocol::chain::{Genesis, TableId};
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::night::{
     ChainNight, Check, Dossier, GuestInput, GuestSetup, GuestStep, NightGuest, NightId, NightProof,
@@ -235,7 +235,7 @@ impl Collector {
             (has_score || **person == game.host) && has_name(&person.peer, &person.called)
         });
         let labels =
-            BTreeMap::from_iter(labels.map(|person| (person.key(), person.called.as_str())));
+            SortedMap::from_iter(labels.map(|person| (person.key(), person.called.as_str())));
         self.guest.proof(self.night, genesis, labels).map_err(|error| match error {
             ProofError::MissingRoll(round) => anyhow::anyhow!(
                 "this computer lacks the blocks of roll {round}: export the night on the host's \

@@ -1,8 +1,8 @@
 //! Finds the damaged files for `backup verify`.
 
-use std::collections::BTreeSet;
 use std::io;
 
+use bitcraps_protocol::collections::SortedSet;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_store::backup;
 use bitcraps_store::backup::{Attached, Backup, BackupError, Catalog, Intact, Target};
@@ -37,7 +37,7 @@ pub(super) fn find(
     let faults = read_each(&files, fault);
     let faults = faults.iter().flatten().chain(&unreadable).chain(&intact.skipped);
     let names = faults.filter(|fault| !is_pruned(fault)).filter_map(BackupError::file);
-    Ok(Vec::from_iter(names.map(str::to_owned).collect::<BTreeSet<_>>()))
+    Ok(Vec::from_iter(names.map(str::to_owned).collect::<SortedSet<_>>()))
 }
 
 /// Fails if any files are `damaged`.

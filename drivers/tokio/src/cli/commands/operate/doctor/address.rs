@@ -1,12 +1,12 @@
 //! Checks of the addresses at which other devices reach the node and its page.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bitcraps_api::ConditionView;
 use bitcraps_host::api::CheckView;
 use bitcraps_host::config::Settings;
 use bitcraps_host::net::interfaces::{is_ipv6_only, local_addresses};
+use bitcraps_protocol::collections::SortedMap;
 
 use super::{Finding, check};
 use crate::cli::night::reach::{self, LinkAddress};
@@ -36,7 +36,7 @@ pub(super) fn addresses(config: &Settings) -> CheckView {
 /// Checks the address in links, if they open the node's own page directly.
 pub(super) fn link(
     condition: &ConditionView,
-    metrics: &BTreeMap<String, f64>,
+    metrics: &SortedMap<String, f64>,
 ) -> Option<CheckView> {
     let page = condition.link_page.as_deref()?;
     let listeners = metrics.iter().filter_map(|(name, count)| {

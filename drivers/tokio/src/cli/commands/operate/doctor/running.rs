@@ -1,9 +1,8 @@
 //! Checks of a running node, its network and its clock.
 
-use std::collections::BTreeMap;
-
 use bitcraps_api::ConditionView;
 use bitcraps_host::api::CheckView;
+use bitcraps_protocol::collections::SortedMap;
 use bitcraps_tokio::api_client::Client;
 
 use super::{Finding, address, check};
@@ -178,7 +177,7 @@ fn reachability(condition: &ConditionView, inbound: f64) -> Finding {
     Err((state, next))
 }
 
-fn version(metrics: &BTreeMap<String, f64>) -> Finding {
+fn version(metrics: &SortedMap<String, f64>) -> Finding {
     let own = env!("CARGO_PKG_VERSION");
     let prefix = "bitcraps_build_info{version=\"";
     let running = metrics.keys().find_map(|name| name.strip_prefix(prefix)?.strip_suffix("\"}"));

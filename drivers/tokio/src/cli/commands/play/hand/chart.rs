@@ -1,10 +1,10 @@
 //! A histogram of net results per hand, as text or SVG.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use bitcraps_api::user_text;
 use bitcraps_practice::strategy::simulation::Report;
+use bitcraps_protocol::collections::SortedMap;
 
 use crate::cli::output::{file, quantity, signed};
 
@@ -44,7 +44,7 @@ impl Chart {
     }
 
     /// Builds the histogram from the number of hands per result.
-    pub(super) fn of(results: &BTreeMap<i64, u64>) -> Self {
+    pub(super) fn of(results: &SortedMap<i64, u64>) -> Self {
         let hands: u64 = results.values().sum();
         let [below, above] = OUTLIERS_PER_MILLE.map(|outside| hands * outside / 1000);
         let low = beyond(results.iter(), below);
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_chart_counts_every_hand() {
-        let results: BTreeMap<i64, u64> =
+        let results: SortedMap<i64, u64> =
             [(-5000, 1), (-30, 400), (-10, 100), (0, 99), (25, 399), (9000, 1)].into();
         let text = Chart::of(&results).text(false);
         let shares = text.lines().skip(1).map(|line| {
@@ -202,7 +202,7 @@ mod tests {
     fn one_result_is_one_bar() {
         let text = Chart::of(&[(0, 7)].into()).text(true);
         assert_eq!(text.lines().nth(1).map(|line| line.trim_end_matches('█')), Some("0  100.0  "));
-        assert_eq!(Chart::of(&BTreeMap::new()).text(true).lines().count(), 2);
+        assert_eq!(Chart::of(&SortedMap::new()).text(true).lines().count(), 2);
     }
 
     #[test]
