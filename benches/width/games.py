@@ -34,7 +34,7 @@ class Size:
 SMALL = Size("small", first_night=0, third_night=0, come_outs=1)
 # The game ends long after a snapshot, which is the worst case for a start. Dana stays under 2,048 blocks behind,
 # beyond which a node fetches a snapshot instead of blocks.
-LARGE = Size("large", first_night=8_150, third_night=10_050, come_outs=12)
+LARGE = Size("large", first_night=14_294, third_night=16_194, come_outs=12)
 
 
 @dataclass(frozen=True)

@@ -89,7 +89,8 @@ impl<R: Role> Node<R> {
     /// Creates a node, and restores a full one from its journal.
     ///
     /// `records` is the journal, oldest first, from the beginning or from a checkpoint whose
-    /// snapshot is complete. It is empty for a new node, a light node and a relay.
+    /// snapshot is complete. It is empty for a new node, a light node and a relay. Pass only this
+    /// node's own records: the signatures in their blocks are not verified again.
     ///
     /// A network that has no blocks starts with the newest rules, unless it has more than 128
     /// validators. An existing network keeps its rules.

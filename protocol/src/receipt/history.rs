@@ -14,8 +14,6 @@ use crate::wire::Hash;
 /// neither finality nor coin shares; use a [`Receipt`](super::Receipt) where proof is needed.
 #[derive(Debug, Default)]
 pub struct History {
-    /// Whether the history starts at the first block.
-    whole: bool,
     /// The versions of the chain's dice keys, by their hashes.
     keys: SortedMap<Hash, u32>,
     /// The active dice key after the previous block; the next block's rolls use it.
@@ -39,13 +37,7 @@ struct UnsettledRoll {
 impl History {
     /// Starts at the first block, given the hash of the dice key that is active after genesis.
     pub fn new(dice_key: Hash) -> Self {
-        Self { whole: true, in_force: dice_key, ..Self::default() }
-    }
-
-    /// Starts at an arbitrary block. Omits the rolls in that block, those already in progress, and
-    /// house throws at a table until a shooter has thrown there.
-    pub fn from_the_middle() -> Self {
-        Self::default()
+        Self { in_force: dice_key, ..Self::default() }
     }
 
     /// Registers the version of the dice key with this hash.
@@ -77,8 +69,7 @@ impl History {
                 (Some(stated), _) => stated,
                 (None, Some(newest)) if is_redraw => *newest,
                 (None, Some(newest)) => newest.next(),
-                (None, None) if self.whole => Round(1),
-                (None, None) => continue,
+                (None, None) => Round(1),
             };
             self.newest.insert(table, round);
             let Some(key_version) = self.keys.get(&self.in_force).copied() else { continue };

@@ -18,8 +18,8 @@ const PAGE_ITEMS: usize = 100_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TableDiceView {
-    /// The first and the last block that were read, or `None` if the node stores none in which the
-    /// table was open.
+    /// The first and the last block that were read, or `None` if the table was open in none. Blocks
+    /// that the node has pruned, or skipped by a snapshot, are left out.
     pub heights: Option<[u64; 2]>,
     /// The dice of the rolls that those blocks settled, oldest first.
     pub dice: Vec<[u8; 2]>,

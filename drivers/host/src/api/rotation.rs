@@ -172,11 +172,16 @@ async fn index_blocks(
 ) -> Result<Sponsors, RequestError> {
     while sponsors.height() < height {
         let before = sponsors.height();
-        for (_, record) in ask::blocks(handle, before.next()).await? {
-            if let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record) {
-                sponsors.note(&decided.block);
+        let page = ask::blocks(handle, before.next()).await?;
+        let note = move || {
+            for (_, record) in page {
+                if let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record) {
+                    sponsors.note(&decided.block);
+                }
             }
-        }
+            Ok(sponsors)
+        };
+        sponsors = spawn_blocking(note).await?;
         if sponsors.height() == before {
             break;
         }

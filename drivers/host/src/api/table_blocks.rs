@@ -7,6 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{State, TableId};
 use bitcraps_store::history::{TableItem, TableReplay};
 
+use super::ask;
 use super::blocking::spawn_blocking;
 use super::reads::reader::Reader;
 
@@ -31,24 +32,22 @@ impl TableBlocks {
         check_has_existed(table, next_table)?;
         let history = reader.handle.history().ok_or_else(RequestError::halted)?;
         history.catch_up_within(end.0, INDEX_WAIT).await;
+        // The latest block may not have reached the files yet, and this waits for it.
+        ask::blocks(reader.handle, end).await?;
         let from = from.min(end.next());
-        spawn_blocking(move || Ok(Self { replay: history.table_replay(table, from), end })).await
+        spawn_blocking(move || Ok(Self { replay: history.table_replay(table, from)?, end })).await
     }
 
     /// Executes the next blocks, and passes each to `visit` with the state after it. It stops once it
-    /// has visited about `items` blocks and transactions. Returns the next height, unless it is done.
+    /// has executed about `items` blocks and transactions. Returns the next height, unless it is done.
     pub(super) fn advance(
         &mut self,
         items: usize,
         visit: &mut dyn FnMut(TableItem, &State) -> Result<(), RequestError>,
     ) -> Result<Option<Height>, RequestError> {
-        let mut visited = 0;
-        while visited < items && !self.is_done() {
-            let item = self.replay.next()?;
-            if let TableItem::Block(_, block) = &item {
-                visited += 1 + block.0.transactions.len();
-            }
-            visit(item, self.replay.state())?;
+        let limit = self.replay.work() + items;
+        while self.replay.work() < limit && !self.is_done() {
+            visit(self.replay.next()?, self.replay.state())?;
         }
         self.replay.check()?;
         Ok((!self.is_done()).then(|| self.replay.height().next()))

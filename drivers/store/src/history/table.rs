@@ -3,13 +3,13 @@
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Body, Effects, State, TableId};
-use bitcraps_protocol::event::Position;
 
 use super::entry::{EntryKind, Owner};
 use super::pages::{book, entry};
 use super::replay::{Next, Replay};
 use super::store::ENTRIES;
 use super::{History, HistoryError};
+use crate::journal::newest_before;
 
 /// A replay of one table's blocks.
 pub struct TableReplay {
@@ -17,6 +17,7 @@ pub struct TableReplay {
     table: TableId,
     /// The first block that is returned, if the table has opened by then.
     from: Height,
+    work: usize,
 }
 
 /// An item of a [`TableReplay`].
@@ -31,20 +32,25 @@ pub enum TableItem {
 
 impl History {
     /// Replays the blocks of `table` from the height `from` on.
-    pub fn table_replay(&self, table: TableId, from: Height) -> TableReplay {
-        // The index only saves time here: without it, the replay starts at the oldest block.
-        let checkpoint = self.opening(table).and_then(|at| self.checkpoint_before(at.max(from.0)));
-        let position = checkpoint.ok().flatten().map_or(Position(0), |(_, position)| position);
-        TableReplay { replay: Replay::new(&self.journal, &self.genesis, position), table, from }
+    pub fn table_replay(&self, table: TableId, from: Height) -> Result<TableReplay, HistoryError> {
+        // The index only saves time here: without it, the replay looks for the opening itself.
+        let from = from.max(self.opening(table).unwrap_or_default());
+        let position = newest_before(&self.journal, &|block| block.height < from)?;
+        let replay = Replay::new(&self.journal, &self.genesis, position);
+        Ok(TableReplay { replay, table, from, work: 0 })
     }
 
     /// Returns a height that is not above the block in which `table` opened.
-    fn opening(&self, table: TableId) -> Result<u64, HistoryError> {
+    fn opening(&self, table: TableId) -> Result<Height, HistoryError> {
         self.store.read(|reading| {
             let bank = book(reading, Owner::Bank(table.0))?;
-            let Some(bank) = bank.filter(|bank| bank.entries > 0) else { return Ok(0) };
+            let Some(bank) = bank.filter(|bank| bank.entries > 0) else { return Ok(Height(0)) };
             let (_, first) = entry(&reading.open_table(ENTRIES)?, &bank, 1)?;
-            Ok(if first.what == EntryKind::Opened { first.height } else { 0 })
+            Ok(Height(match first.what {
+                EntryKind::Opened => first.height,
+                EntryKind::Carried { missing: Some((lowest, _)) } => lowest,
+                _ => 0,
+            }))
         })
     }
 }
@@ -58,6 +64,11 @@ impl TableReplay {
     /// Returns the height of that state.
     pub const fn height(&self) -> Height {
         self.replay.tip().0.height
+    }
+
+    /// Returns the number of blocks and transactions so far, without those that led up to its start.
+    pub const fn work(&self) -> usize {
+        self.work
     }
 
     /// Returns whether the table has closed by then.
@@ -76,6 +87,11 @@ impl TableReplay {
             HistoryError::Journal(format!("block {} cannot be read", self.height().next()))
         })?;
         let height = self.height();
+        if let Next::Block(block) = &next
+            && height >= self.from
+        {
+            self.work += 1 + block.body.transactions.len();
+        }
         Ok(match next {
             _ if height < self.from || !self.has_opened() => TableItem::Nothing,
             Next::Block(block) => TableItem::Block(height, Box::new((block.body, block.effects))),

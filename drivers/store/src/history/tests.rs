@@ -505,7 +505,7 @@ fn pruned_blocks_are_reported_missing_and_carried_in() {
     let first = Round(1);
     let removed = history.material(TABLE, first).unwrap().unwrap_err();
     assert!(matches!(removed, NoBlocks::Removed(_)), "{removed:?}");
-    let first_item = history.table_replay(TABLE, Height(0)).next().unwrap();
+    let first_item = history.table_replay(TABLE, Height(0)).unwrap().next().unwrap();
     assert!(matches!(first_item, TableItem::Missing(_)));
     drop((history, keeper));
 
@@ -544,7 +544,7 @@ fn table_replay_starts_at_the_checkpoint_before_its_table_and_ends_with_it() {
     let end = fixture.node.header().height;
     // Returns the number of items, and the heights of the table's blocks and rolls.
     let replay = |table, from| {
-        let mut replay = keeper.history().table_replay(table, from);
+        let mut replay = keeper.history().table_replay(table, from).unwrap();
         let (mut items, mut heights, mut rolls) = (0, Vec::new(), Vec::new());
         while replay.height() < end && !replay.has_closed() {
             items += 1;

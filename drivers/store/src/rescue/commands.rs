@@ -79,12 +79,15 @@ impl Guide<'_> {
         let lacks_keys = declared == Some(Privacy::Private)
             && data_dir.has_genesis()
             && record_file::has_no_keys(data_dir);
-        let warnings = match self.check(keypair, start, declared) {
+        let declares = declared == Some(Privacy::Public) && privacy_problem(data_dir).is_some();
+        // The node must not reject its journal after that has been recorded.
+        let guide = Self { replays: self.replays || declares, ..self.clone() };
+        let warnings = match guide.check(keypair, start, declared) {
             Err(Refusal::Unsafe(text)) if lacks_keys => return Err(Refusal::Usage(text)),
             Ok(_) if lacks_keys => return Err(Refusal::Usage(self.not_private(start))),
             checked => checked?,
         };
-        if declared == Some(Privacy::Public) && privacy_problem(data_dir).is_some() {
+        if declares {
             record_file::declare_public(data_dir)?;
         }
         Ok(warnings)

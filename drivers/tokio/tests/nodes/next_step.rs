@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use bitcraps_host::api::night_records;
+use bitcraps_protocol::event::{Label, Record};
 use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::{Identity, journal};
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
@@ -375,4 +377,26 @@ async fn game_that_is_taken_back_has_its_later_blocks_and_this_computers_target(
     assert_eq!(printed(&said, "Continue with"), "bitcraps host --as hanna");
     let target = fs::read_to_string(desk.data_dir().join("game-backups.other")).unwrap();
     assert_eq!(target.trim_end(), desk.disk);
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn journal_with_intact_checksums_that_the_node_rejects_has_the_same_step_everywhere() {
+    let desk = Desk::with_game().await;
+    let home = desk.data_dir();
+    let network = DataDir::new(&home).genesis().unwrap().network();
+    let peer = Identity::outside(&home).unwrap().unwrap().address.peer;
+    let stored =
+        journal::Recovery::open(&journal::directory(&home), journal::Origin { network, peer });
+    let mut stored = stored.unwrap().finish().unwrap();
+    stored
+        .append(stored.next(), &Record { label: Label::Plain, bytes: vec![255; 9].into() })
+        .unwrap();
+    stored.sync().unwrap();
+    drop(stored);
+    let step = "bitcraps game restore";
+    assert!(desk.types("bitcraps host", 4).await.contains(step));
+    assert!(desk.types("bitcraps doctor", 1).await.contains(step));
+    desk.types(step, 0).await;
+    assert!(!desk.types("bitcraps store check", 0).await.contains(step));
 }

@@ -204,6 +204,19 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
     assert!(refused.to_string().contains("snapshot"), "{refused}");
 }
 
+#[test]
+fn a_start_does_not_verify_its_own_transactions_again() {
+    let mut net = Network::validators(1).players(1).build();
+    // The plain node below would refuse these signatures.
+    net.simulation.signatures = crate::simulation::Signatures::StandIn([7; 32]);
+    net.start_all(0..2);
+    net.pay(0, 1, 100);
+    let (host, root) = (&net.nodes[0], net.node(0).state().root());
+    let setup = Setup::new(net.genesis.clone(), host.keypair.clone(), host.proof, [0; 32]);
+    let started: Node = Node::new(setup, net.cluster.now, host.disk.records.clone()).unwrap();
+    assert_eq!(started.state().root(), root);
+}
+
 /// Every vote of one validator in epoch 1, by view and kind.
 fn votes(net: &Network, index: usize) -> SortedMap<(View, u8), SortedSet<Vec<u8>>> {
     let mut votes: SortedMap<_, SortedSet<_>> = SortedMap::new();

@@ -457,8 +457,8 @@ impl Model {
                 let records = Scanner::open(path, machine.origin()).unwrap();
                 records.filter_map(|record| final_height(&record)).collect()
             };
-            let (old, new) = (stored(aside), stored(&machine.journal()));
-            let common = SortedSet::from_iter(old.intersection(&new).copied());
+            let (replaced, current) = (stored(aside), stored(&machine.journal()));
+            let common = SortedSet::from_iter(replaced.intersection(&current).copied());
             let visible = match common.iter().any(|height| old.get(height) != kept.get(height)) {
                 true => lost as u64,
                 false => before.height.0.saturating_sub(after.height.0),

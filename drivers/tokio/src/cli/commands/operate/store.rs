@@ -186,7 +186,8 @@ async fn snapshot(session: &Session) -> anyhow::Result<()> {
             aside("waiting for the next block; Ctrl-C does not cancel the snapshot");
             reported = true;
         }
-        sleep(POLL_INTERVAL).await;
+        // An idle network takes up to ten seconds.
+        sleep((started.elapsed() / 4).clamp(POLL_INTERVAL, 10 * POLL_INTERVAL)).await;
     }
 }
 

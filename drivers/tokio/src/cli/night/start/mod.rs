@@ -399,7 +399,9 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
                 }
             }
         }
-        sleep(POLL_INTERVAL).await;
+        // Nothing is expected during the wait for friends.
+        let wait = request_block_at.filter(|_| is_outdated).map(|at| at - Instant::now());
+        sleep(wait.unwrap_or_default().clamp(POLL_INTERVAL, 10 * POLL_INTERVAL)).await;
     }
 }
 

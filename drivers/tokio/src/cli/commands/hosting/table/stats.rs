@@ -215,6 +215,12 @@ fn erfc(x: f64) -> f64 {
 }
 
 fn words(stats: &Stats) -> String {
+    if stats.to_height == 0 {
+        return format!(
+            "table {}: this node stores none of its blocks; ask another one\n",
+            stats.table
+        );
+    }
     let mut text = String::new();
     let mut line = |line: String| {
         writeln!(text, "{line}").expect("writing to a string cannot fail");
