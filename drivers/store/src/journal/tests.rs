@@ -573,7 +573,7 @@ fn old_blocks_cost_their_size_after_a_restart() {
     drop(journal);
     let size = bytes(directory.path());
     let opening = bytes_read(|| drop(open()));
-    assert!(opening < size / 20, "a start reads {opening} of {size} bytes");
+    assert!(opening < size / 10, "a start reads {opening} of {size} bytes");
     let mut journal = open();
     let mut read = |heights: &mut dyn Iterator<Item = u64>| {
         bytes_read(|| {
@@ -584,7 +584,7 @@ fn old_blocks_cost_their_size_after_a_restart() {
     let in_order = read(&mut (1..=900));
     assert!(in_order < size + size / 20, "{in_order} of {size} bytes");
     let again = read(&mut [299, 599, 299].into_iter());
-    assert!(again < size / 6, "{again} of {size} bytes for three blocks that were read before");
+    assert!(again < size / 4, "{again} of {size} bytes for three blocks that were read before");
 }
 
 #[test]

@@ -206,7 +206,8 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
 
 #[test]
 fn a_start_does_not_verify_its_own_transactions_again() {
-    let mut net = Network::validators(1).players(1).build();
+    // The first rules need no second epoch, whose proof is verified.
+    let mut net = Network::validators(1).players(1).rules(rules::FIRST).build();
     // The plain node below would refuse these signatures.
     net.simulation.signatures = crate::simulation::Signatures::StandIn([7; 32]);
     net.start_all(0..2);
