@@ -927,12 +927,12 @@ fn records_appended_during_a_sync_join_the_next_batch() {
         let on_page = Box::new(move |page: Result<_, _>| send.send(page.unwrap()).unwrap());
         journal.read(PageRequest { from: Height(1), blocks, bytes: 99, on_page }).unwrap();
     }
-    let [one, two] = [(1, "one"), (2, "two")].map(|(at, text)| (Height(at), Bytes::from(text)));
-    assert_eq!(pages.recv().unwrap(), [one.clone()], "only a queued block waits for the sync");
+    let both = [(1, "one"), (2, "two")].map(|(at, text)| (Height(at), Bytes::from(text)));
+    assert_eq!(pages.recv().unwrap(), both[..1], "only a queued block waits for the sync");
     journal.sync().unwrap();
     assert!(told.try_recv().is_err(), "one batch at a time");
     journal.synced().unwrap();
-    assert_eq!(pages.recv().unwrap(), [one, two]);
+    assert_eq!(pages.recv().unwrap(), both);
     journal.sync().unwrap();
     assert_eq!(told.recv(), Ok(Position(1)));
     journal.append(Position(2), plain(b"last")).unwrap();
