@@ -92,17 +92,14 @@ async fn idle_connections_leave_files_for_play_under_a_hard_limit_of_256() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn the_soft_file_limit_is_raised_and_the_history_resumes_after_a_shortage() {
+async fn the_soft_file_limit_is_raised() {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
-    let mut host = Host::start("ulimit -n 1024; ulimit -Sn 256").await;
+    let host = Host::start("ulimit -n 1024; ulimit -Sn 256").await;
     let pid = Pid::from_raw(host.process.id().unwrap().try_into().unwrap());
-    let none = Rlimit { current: Some(0), maximum: Some(1024) };
-    let raised = prlimit(pid, Resource::Nofile, none).unwrap();
+    let any = Rlimit { current: Some(512), maximum: Some(1024) };
+    let raised = prlimit(pid, Resource::Nofile, any).unwrap();
     assert_eq!(raised.current, Some(1024));
-    read_until(host.process.stderr.as_mut().unwrap(), "history is paused").await;
-    prlimit(pid, Resource::Nofile, raised).unwrap();
-    host.bets().await;
 }
 
 /// Returns shell commands that put a stand-in for `systemd-inhibit` with this body on the path.

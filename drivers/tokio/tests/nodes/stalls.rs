@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
-use rustix::process::Signal;
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use tempfile::TempDir;
 
 use crate::cli::blocking::{answer, command, json, run};
@@ -126,10 +126,10 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
     let disk = SlowDisk::start(Duration::from_secs(3600));
     disk.assert_is_named();
     answer(&disk.home, &["health", "live"]);
+    disk.assert_recovers();
 
-    // Reading blocks waits for the sync.
-    let socket = UnixStream::connect(disk.home.join("api.sock")).unwrap();
-    std::thread::spawn(move || blocking_get(socket, "/v1/blocks?from=1").is_ok());
+    // The node's own thread writes the journal.
+    let disk = SlowDisk::with_variables(Duration::from_secs(3600), &[("WRITES", "1")]);
     block_until("the watchdog notices", || {
         get(&disk.home, "/v1/status").contains("has blocked the node").then_some(())
     });
@@ -156,7 +156,7 @@ fn old_payment_is_busy_and_not_missing_while_the_index_is_behind() {
         ("LAG", lag.to_str().unwrap()),
         ("THREAD", "bitcraps-hist"),
     ];
-    let _node = start(&home, &variables);
+    let node = start(&home, &variables);
     let look_up = |id: &str| {
         let socket = UnixStream::connect(home.join("api.sock")).unwrap();
         blocking_get(socket, &format!("/v1/transactions/{id}")).unwrap().json()
@@ -165,8 +165,14 @@ fn old_payment_is_busy_and_not_missing_while_the_index_is_behind() {
     let error = &look_up(id)["error"];
     assert_eq!([&error["code"], &error["effect"], &error["id"]], ["busy", "unknown", id]);
 
+    // The index goes on without a file to spare, and must resume after that shortage.
+    let pid = Pid::from_raw(node.child.id().try_into().unwrap());
+    let none = Rlimit { current: Some(0), ..getrlimit(Resource::Nofile) };
+    let limit = prlimit(pid, Resource::Nofile, none).unwrap();
     fs::remove_file(&lag).unwrap();
-    assert_eq!(look_up(id), paid);
+    await_log(&home, &["history is paused"]);
+    prlimit(pid, Resource::Nofile, limit).unwrap();
+    block_until("the history has the payment", || (look_up(id) == paid).then_some(()));
     assert_eq!(look_up(&"ab".repeat(32))["error"]["code"], "not_found");
 }
 
