@@ -114,7 +114,9 @@ impl Background {
         for (position, record) in std::mem::take(&mut self.queued) {
             self.journal.append(position, &record)?;
         }
-        std::mem::take(&mut self.deferred).into_iter().try_for_each(|it| self.read(it))?;
+        for request in std::mem::take(&mut self.deferred) {
+            self.read(request)?;
+        }
         Ok(took)
     }
 

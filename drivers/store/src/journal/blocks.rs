@@ -77,7 +77,10 @@ impl Blocks {
     ) -> Result<Option<Reader>, JournalError> {
         let passed = self.passed.range(..=height).next_back().map(|(_, location)| *location);
         let last = self.last.take();
-        let after_last = last.as_ref().filter(|it| it.0 < height).map(|it| it.1.location());
+        let after_last = match &last {
+            Some((read, reader)) if *read < height => Some(reader.location()),
+            Some(_) | None => None,
+        };
         let Some(start) = indexed.max(passed).max(after_last) else {
             return self.open_from(Position(0));
         };
@@ -85,7 +88,9 @@ impl Blocks {
             Some((_, reader)) => Some(reader),
             None => self.open_from(start.segment)?,
         };
-        if let Some(reader) = reader.as_mut().filter(|it| it.header.first == start.segment) {
+        if let Some(reader) = &mut reader
+            && reader.header.first == start.segment
+        {
             reader.skip_to(start.offset)?;
         }
         Ok(reader)

@@ -25,6 +25,8 @@ pub struct Addresses {
     internal: Vec<String>,
     /// The bootstrap peers that are not in the settings.
     remembered: Vec<String>,
+    /// Those known only from earlier connections. They may be guests, so tickets omit them.
+    met: Vec<String>,
     /// The bootstrap peers behind gateways.
     iroh_peers: Vec<IrohEndpoint>,
     /// The data directory that stores the port, if the port is automatic.
@@ -50,11 +52,13 @@ impl Addresses {
 
     /// Like [`prepare`](Self::prepare), but does not store the given peers for the next start.
     pub fn load(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        let mut peers = Vec::new();
+        let (mut peers, mut met) = (Vec::new(), Vec::new());
         if config.exchange.value {
             peers.extend(data_dir.peers()?);
-            peers.extend(data_dir.remembered_peers()?);
             peers.extend(KnownValidators::load(data_dir).addresses());
+            met = data_dir.remembered_peers()?;
+            met.retain(|peer| !peers.contains(peer) && !config.peers.value.contains(peer));
+            peers.extend_from_slice(&met);
         }
         let given = given_peers(config);
         peers.retain(|peer| !given.contains(peer));
@@ -74,7 +78,7 @@ impl Addresses {
         let internal = internal_hosts(&config.found.value, &advertised);
         let remembered = peers.iter().filter(|peer| !config.peers.value.contains(peer));
         let remembered = remembered.cloned().collect();
-        Ok(Self { advertised, peers, internal, remembered, iroh_peers, port_store })
+        Ok(Self { advertised, peers, internal, remembered, met, iroh_peers, port_store })
     }
 
     /// Returns the bootstrap peers behind gateways.
@@ -130,7 +134,9 @@ impl Addresses {
     /// outlives network changes. Resolve each with [`public_address`] when a ticket is created.
     pub fn lasting_hints(self, listens: Option<SocketAddr>) -> Vec<String> {
         let mut hints = self.own(listens);
-        let is_public = |peer: &String| !self.internal.iter().any(|it| it == host_of(peer));
+        let is_public = |peer: &String| {
+            !self.met.contains(peer) && !self.internal.iter().any(|host| host == host_of(peer))
+        };
         hints.extend(self.peers.into_iter().filter(is_public).map(|peer| without_zone(&peer)));
         hints
     }
@@ -221,6 +227,7 @@ mod tests {
         let listens = SocketAddr::from(([127, 0, 0, 1], 7711));
         let addresses = |advertised: &[&str]| Addresses {
             remembered: vec![],
+            met: vec![],
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
             internal: vec![],
@@ -251,6 +258,7 @@ mod tests {
             let peers = vec!["b:7711".into(), "c.example:1".into()];
             Addresses {
                 remembered: vec![],
+                met: vec![],
                 iroh_peers: vec![],
                 advertised,
                 peers,
@@ -264,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn iroh_peers_are_remembered_but_are_neither_tcp_peers_nor_hints() {
+    fn remembered_peers_are_dialled_but_are_not_hints() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
         let iroh = format!("{}@gateway.example:8443", "ab".repeat(32));
@@ -273,6 +281,9 @@ mod tests {
         let addresses = Addresses::prepare(&Settings::embedded(home.path()), &data_dir).unwrap();
         assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
         assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
+        assert_eq!(addresses.hints(None), [""; 0], "a peer that was only met may be a guest");
+        data_dir.write("peers", b"a.example:1\n").unwrap();
+        let addresses = Addresses::load(&Settings::embedded(home.path()), &data_dir).unwrap();
         assert_eq!(addresses.hints(None), ["a.example:1"]);
     }
 
@@ -321,6 +332,7 @@ mod tests {
             peers: vec![],
             internal: vec![],
             remembered: vec![],
+            met: vec![],
             iroh_peers: vec![],
             port_store: Some(data_dir.clone()),
         };

@@ -84,7 +84,9 @@ impl Loop {
         let (RecordKey::Block(from), shared) = (key, self.shared.clone());
         let on_page: OnPage = Box::new(move |page| match page {
             Ok(mut page) => {
-                let bytes = page.pop().filter(|(height, _)| *height == from).map(|it| it.1);
+                // The page has a later block if the journal lacks this one.
+                let bytes =
+                    page.pop().and_then(|(height, bytes)| (height == from).then_some(bytes));
                 shared.complete(Event::Loaded { key, bytes });
             }
             Err(error) => shared.deliver(Input::Unreadable(Box::new(error))),

@@ -34,7 +34,7 @@ impl Loop {
                     let _call = self.disk.begin();
                     // The node itself does not need these blocks, so an error does not stop it.
                     let on_page: OnPage =
-                        Box::new(|page| readout(page.map_err(|it| it.to_string())));
+                        Box::new(|page| readout(page.map_err(|error| error.to_string())));
                     let (blocks, bytes) = (PAGE_BLOCKS, PAGE_BYTES);
                     journal.read(PageRequest { from, blocks, bytes, on_page })?;
                 }
